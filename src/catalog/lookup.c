@@ -120,8 +120,9 @@ void catalog_each(const Catalog *catalog, ObjectKind kind, bool (*visit)(void *a
 
 ObjectList catalog_possible_users(const Catalog *catalog, Scope *scope, Oid oid)
 {
-    static const ObjectKind kinds[] = {OBJECT_TABLE,    OBJECT_INDEX, OBJECT_VIEW,
-                                       OBJECT_SEQUENCE, OBJECT_TYPE,  OBJECT_ANY_CLASS};
+    static const ObjectKind kinds[] = {OBJECT_DATABASE, OBJECT_SCHEMA,   OBJECT_TABLE,
+                                       OBJECT_INDEX,    OBJECT_VIEW,     OBJECT_SEQUENCE,
+                                       OBJECT_TYPE,     OBJECT_ANY_CLASS};
     const Object *object = catalog_by_oid(catalog, oid);
     Oid type = catalog_object_type(object);
     ObjectList found = {0};
@@ -137,6 +138,73 @@ ObjectList catalog_possible_users(const Catalog *catalog, Scope *scope, Oid oid)
     }
     sort_distinct(&found, by_oid);
     return found;
+}
+
+ObjectList catalog_possible_holders(const Catalog *catalog, Scope *scope, Oid oid)
+{
+    ObjectList found = {0};
+    U64Map *seen = u64map_new(scope);
+
+    for (uint32_t next = 0;;) {
+        ObjectList users = catalog_possible_users(catalog, scope, oid);
+
+        for (uint32_t i = 0; i < users.count; i++) {
+            if (u64map_get(seen, users.data[i]->oid))
+                continue;
+            u64map_put(seen, users.data[i]->oid, seen);
+            array_push(scope, &found, users.data[i]);
+        }
+        while (next < found.count && !catalog_object_type(found.data[next]))
+            next++;
+        if (next == found.count)
+            break;
+        oid = found.data[next++]->oid;
+    }
+    object_list_sort(&found);
+    return found;
+}
+
+ObjectList catalog_possible_field_readers(const Catalog *catalog, Scope *scope)
+{
+    ObjectList found = {0};
+
+    collect(catalog, (ObjectGroup){.key = FIELD_READER_KEY}, scope, &found);
+    object_list_sort(&found);
+    return found;
+}
+
+ObjectList catalog_temporary_objects(const Catalog *catalog, Scope *scope)
+{
+    ObjectList found = {0};
+    VersionWalk walk = {.version = catalog->local};
+
+    for (const Entry *entry; catalog->local && (entry = version_next(&walk));) {
+        if (!handle_find_change(catalog, entry->object->oid) &&
+            catalog_is_temp(catalog, entry->object))
+            array_push(scope, &found, entry->object);
+    }
+    for (uint32_t i = 0; i < catalog->changes.count; i++) {
+        const Entry *entry = catalog->changes.data[i].entry;
+
+        if (entry && catalog_is_temp(catalog, entry->object))
+            array_push(scope, &found, entry->object);
+    }
+    object_list_sort(&found);
+    return found;
+}
+
+void object_list_each(const ObjectList *list, ObjectKind kind,
+                      bool (*visit)(void *arg, const Object *), void *arg)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (object_is_kind(list->data[i], kind) && !visit(arg, list->data[i]))
+            break;
+    }
+}
+
+void object_list_sort(ObjectList *list)
+{
+    sort_distinct(list, by_oid);
 }
 
 ObjectList catalog_possible_constraint_owners(const Catalog *catalog, Scope *scope, Oid schema,

@@ -11,11 +11,23 @@
 
 typedef ARRAY(const Object *) ObjectList;
 
-/* The objects that lie in, belong to or use the object `oid` or its row type, in oid order. There
-   may be others among them, so the caller tests each. Foreign keys are not followed: see
-   Table.referrers. For a built-in object or an extension, these are all objects that have a schema
-   or a class. */
+/* The objects that lie in, belong to or use the object `oid` or its row type, in oid order; for a
+   role, those that it owns or whose privileges or policies name it. There may be others among them,
+   so the caller tests each. Foreign keys are not followed: see Table.referrers. For a built-in
+   object or an extension, these are all objects but roles. */
 ObjectList catalog_possible_users(const Catalog *catalog, Scope *scope, Oid oid);
+/* The same together with the users of every type and row type that those define, and so on. These
+   include all objects that hold values of the object's type, at any depth. */
+ObjectList catalog_possible_holders(const Catalog *catalog, Scope *scope, Oid oid);
+/* The tables, indexes, views and types whose stored texts may select a field of a row value. */
+ObjectList catalog_possible_field_readers(const Catalog *catalog, Scope *scope);
+/* The session's temporary objects, in oid order. */
+ObjectList catalog_temporary_objects(const Catalog *catalog, Scope *scope);
+/* As catalog_each, for the objects of a list. */
+void object_list_each(const ObjectList *list, ObjectKind kind,
+                      bool (*visit)(void *arg, const Object *), void *arg);
+/* Sorts by oid, and removes repetitions. */
+void object_list_sort(ObjectList *list);
 /* The tables and domains that have a constraint of that name in the schema, and possibly others. */
 ObjectList catalog_possible_constraint_owners(const Catalog *catalog, Scope *scope, Oid schema,
                                               Str name);

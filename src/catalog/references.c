@@ -3,6 +3,8 @@
 // Finds the keys under which a version lists an object for the look-ups of lookup.h: the oids that
 // it refers to, and the names of its constraints. A key too many only costs time, but a missing one
 // hides a dependency from DROP (CAT-5). Any thread.
+#include "base/find.h"
+#include "catalog/security/policy.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/typed_table.h"
 #include "catalog/version_int.h"
@@ -26,9 +28,16 @@ static void add_constraint_name(Entry *entry, Str name)
     add_key(entry, constraint_key(entry->object->schema, name));
 }
 
+static void add_field_selection(Entry *entry, Str sql)
+{
+    if (sql.len && str_find(sql, STR(").")))
+        add_key(entry, FIELD_READER_KEY);
+}
+
 /* Stored text names objects by their oids, so any number in it may be one. */
 static void add_text(Entry *entry, Str sql)
 {
+    add_field_selection(entry, sql);
     for (size_t i = 0; i < sql.len; i++) {
         uint64_t number = 0;
 
@@ -67,6 +76,7 @@ static void add_checks(Entry *entry, const CheckConstraint *checks, uint32_t cou
 
 static void add_view(Entry *entry, const View *view)
 {
+    add_field_selection(entry, view->query_sql);
     add_columns(entry, view->columns, view->columns_count);
     for (uint32_t i = 0; i < view->depends_count; i++)
         add_oid(entry, view->depends[i]);
@@ -117,11 +127,25 @@ static void add_class_object(Entry *entry, const ClassObject *object)
         add_oid(entry, object->depends[i].oid);
 }
 
+static void add_roles(Entry *entry, const Object *object)
+{
+    const Policy *policy = object->kind == OBJECT_ROW_POLICY ? (const Policy *)object : NULL;
+
+    add_oid(entry, object->owner);
+    for (uint32_t i = 0; i < object->acl_count; i++) {
+        add_oid(entry, object->acl[i].grantor);
+        add_oid(entry, object->acl[i].grantee);
+    }
+    for (uint32_t i = 0; policy && i < policy->roles_count; i++)
+        add_oid(entry, policy->roles[i]);
+}
+
 void entry_find_keys(Entry *entry)
 {
     const Object *object = entry->object;
 
     add_oid(entry, object->schema);
+    add_roles(entry, object);
     switch (object->kind) {
     case OBJECT_TABLE: add_table(entry, (const Table *)object); break;
     case OBJECT_INDEX: add_index(entry, (const Index *)object); break;

@@ -21,7 +21,7 @@ typedef struct Entry {
     _Atomic uint32_t refs;
     Scope *scope;
     const Object *object;
-    ARRAY(uint64_t) keys; /* each a reference_key or a constraint_key */
+    ARRAY(uint64_t) keys; /* each a reference_key, a constraint_key or FIELD_READER_KEY */
     /* Of a table: see former_table.c. */
     ARRAY(struct Entry *) former;
     Timestamp relation_ts; /* when it got its relation; 0: before the node was opened */
@@ -115,6 +115,9 @@ static inline uint64_t constraint_key(Oid schema, Str name)
 {
     return hash_combine(hash_u64(schema), hash_str(name)) | 1;
 }
+
+/* Of the objects whose texts may select a field. The other keys are odd. */
+#define FIELD_READER_KEY UINT64_C(2)
 
 /* Fills in entry->keys. */
 void entry_find_keys(Entry *entry);

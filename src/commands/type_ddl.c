@@ -6,6 +6,7 @@
 #include "commands/type_ddl.h"
 #include "base/map.h"
 #include "catalog/constraint/not_null.h"
+#include "catalog/lookup.h"
 #include "catalog/property/property.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/row_type.h"
@@ -484,8 +485,9 @@ static Status validate_users(Ddl *d, const UserType *type)
 {
     Status st = OK;
     DomainUsers users = {.d = d, .domain = type->object.oid};
+    ObjectList holders = catalog_possible_holders(d->catalog, d->scope, type->object.oid);
 
-    catalog_each(d->catalog, OBJECT_TABLE, add_domain_user, &users);
+    object_list_each(&holders, OBJECT_TABLE, add_domain_user, &users);
     for (uint32_t i = 0; i < users.tables.count; i++) {
         TRY(incremental_ddl_recompute(d, users.tables.data[i]));
         TRY(ddl_lock(d, users.tables.data[i], TABLE_SHARE));

@@ -4,6 +4,8 @@
 // and DDL read the table; see class.h.
 #include "catalog/class/class.h"
 
+#include "catalog/lookup.h"
+
 const ClassField class_str_element[] = {{.kind = FIELD_STR, .bytes = sizeof(Str)}, {0}};
 const ClassField class_uint32_element[] = {{.kind = FIELD_OID, .bytes = sizeof(uint32_t)}, {0}};
 
@@ -89,7 +91,8 @@ static bool collect_dependent(void *arg, const Object *object)
 ClassObjects class_dependents(const Catalog *catalog, Scope *scope, ObjectKind kind, Oid on)
 {
     DependentSearch search = {.scope = scope, .on = on};
+    ObjectList users = catalog_possible_users(catalog, scope, on);
 
-    catalog_each(catalog, kind, collect_dependent, &search);
+    object_list_each(&users, kind, collect_dependent, &search);
     return search.found;
 }

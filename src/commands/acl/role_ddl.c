@@ -3,6 +3,7 @@
 // Roles: CREATE, ALTER and DROP of them, their passwords and memberships. A member's object lists
 // the roles it belongs to. Who may do this follows PostgreSQL 15: superusers everything, CREATEROLE
 // all that concerns no superuser, anybody his own password. One thread.
+#include "catalog/lookup.h"
 #include "catalog/password.h"
 #include "catalog/security/policy.h"
 #include "catalog/security/tenant.h"
@@ -429,8 +430,10 @@ static Status check_unused(Ddl *d, const Role *role)
 
     strbuf_init(&uses.detail);
     Oid own = catalog_look_at(d->catalog, 0);
+    ObjectList users = catalog_possible_users(d->catalog, d->scope, uses.role);
+
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        catalog_each(d->catalog, kinds[i], note_use, &uses);
+        object_list_each(&users, kinds[i], note_use, &uses);
     catalog_look_at(d->catalog, own);
     if (uses.hidden_count)
         strbuf_printf(&uses.detail, "%s%u objects in other databases", uses.detail.len ? "\n" : "",

@@ -276,16 +276,27 @@ static bool collect(void *arg, const Object *object)
     return true;
 }
 
+static const ObjectKind owner_kinds[] = {OBJECT_TYPE,    OBJECT_TABLE,         OBJECT_INDEX,
+                                         OBJECT_VIEW,    OBJECT_ROW_POLICY,    OBJECT_TRIGGER,
+                                         OBJECT_ROUTINE, OBJECT_PARTITION_KEY, OBJECT_STATISTICS};
+
 OidList ddl_definition_owners(Ddl *d)
 {
-    static const ObjectKind kinds[] = {OBJECT_TYPE,    OBJECT_TABLE,         OBJECT_INDEX,
-                                       OBJECT_VIEW,    OBJECT_ROW_POLICY,    OBJECT_TRIGGER,
-                                       OBJECT_ROUTINE, OBJECT_PARTITION_KEY, OBJECT_STATISTICS};
     Collector collector = {.scope = d->scope};
 
     catalog_pin(d->catalog, d->scope);
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        catalog_each(d->catalog, kinds[i], collect, &collector);
+    for (size_t i = 0; i < ARRAY_COUNT(owner_kinds); i++)
+        catalog_each(d->catalog, owner_kinds[i], collect, &collector);
+    return collector.oids;
+}
+
+OidList ddl_definition_owners_among(Ddl *d, const ObjectList *objects)
+{
+    Collector collector = {.scope = d->scope};
+
+    catalog_pin(d->catalog, d->scope);
+    for (size_t i = 0; i < ARRAY_COUNT(owner_kinds); i++)
+        object_list_each(objects, owner_kinds[i], collect, &collector);
     return collector.oids;
 }
 

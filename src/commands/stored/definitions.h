@@ -6,6 +6,7 @@
 #ifndef DBASPOT_COMMANDS_STORED_DEFINITIONS_H
 #define DBASPOT_COMMANDS_STORED_DEFINITIONS_H
 
+#include "catalog/lookup.h"
 #include "commands/stored/stored.h"
 #include "sql/stored/definition.h"
 
@@ -28,6 +29,7 @@ struct DefinitionVisitor {
 
 /* The objects that can have definitions. */
 OidList ddl_definition_owners(Ddl *d);
+OidList ddl_definition_owners_among(Ddl *d, const ObjectList *objects);
 /* Discards the visitor's edits. */
 Status ddl_visit_definitions(DefinitionVisitor *visitor, const OidList *owners);
 /* Stores the edits, whoever owns the objects: they must not change a meaning. An edited definition

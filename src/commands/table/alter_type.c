@@ -5,6 +5,7 @@
 // indexes and foreign keys over them again. Where stored values are already of the new type, the
 // table is not rewritten. One thread.
 #include "catalog/class/class.h"
+#include "catalog/lookup.h"
 #include "commands/stored/stored.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/column_tuning.h"
@@ -105,9 +106,10 @@ static bool find_view(void *arg, const Object *object)
 Status alter_check_column_views(Ddl *d, const Table *table, const Column *column)
 {
     ViewSearch search = {.d = d, .table = table->object.oid, .column_id = column->id};
+    ObjectList users = catalog_possible_users(d->catalog, d->scope, table->object.oid);
 
-    catalog_each(d->catalog, OBJECT_VIEW, find_view, &search);
-    catalog_each(d->catalog, OBJECT_TABLE, find_view, &search);
+    object_list_each(&users, OBJECT_VIEW, find_view, &search);
+    object_list_each(&users, OBJECT_TABLE, find_view, &search);
     if (search.found == NULL)
         return OK;
     Status st = error_raise(d->ctx, E_FEATURE_NOT_SUPPORTED,
@@ -167,8 +169,9 @@ static Status check_users(Ddl *d, const Table *table, uint32_t at)
     Status st = OK;
     const Column *column = &table->columns[at];
     UserSearch search = {.column = {.oid = table->object.oid, .attnum = column->id + 1}};
+    ObjectList users = catalog_possible_users(d->catalog, d->scope, table->object.oid);
 
-    catalog_each(d->catalog, OBJECT_ANY_CLASS, find_class_user, &search);
+    object_list_each(&users, OBJECT_ANY_CLASS, find_class_user, &search);
     if (search.use)
         FAIL(d->ctx, E_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used %s", search.use);
     TRY(alter_check_column_views(d, table, column));

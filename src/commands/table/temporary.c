@@ -3,6 +3,7 @@
 // Temporary tables: what happens to them at the end of a transaction and of their session. Rows of
 // ON COMMIT DELETE ROWS never leave the transaction that wrote them. One thread.
 #include "commands/table/temporary.h"
+#include "catalog/lookup.h"
 
 Status ddl_check_on_commit(Ddl *d, Oid schema, AstOnCommit action)
 {
@@ -95,17 +96,9 @@ done:
     return st;
 }
 
-typedef struct TempWalk {
-    Ddl *d;
-    DropSet *set;
-} TempWalk;
-
-static bool add_temporary(void *arg, const Object *object)
+static bool add_to_drop(void *set, const Object *object)
 {
-    TempWalk *walk = arg;
-
-    if (catalog_is_temp(walk->d->catalog, object))
-        ddl_drop_add(walk->set, object);
+    ddl_drop_add(set, object);
     return true;
 }
 
@@ -114,12 +107,13 @@ Status ddl_drop_temporary(Ctx *ctx, Scope *scope, DdlEnv *env)
     static const ObjectKind kinds[] = {OBJECT_VIEW, OBJECT_TABLE, OBJECT_SEQUENCE, OBJECT_TYPE,
                                        OBJECT_ANY_CLASS};
     Ddl d;
-    TempWalk walk = {.d = &d};
 
     init(&d, ctx, scope, env);
-    walk.set = ddl_drop_new(&d, true);
+    DropSet *set = ddl_drop_new(&d, true);
+    ObjectList all = catalog_temporary_objects(d.catalog, scope);
+
     catalog_pin(d.catalog, scope);
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        catalog_each(d.catalog, kinds[i], add_temporary, &walk);
-    return ddl_drop_run(walk.set);
+        object_list_each(&all, kinds[i], add_to_drop, set);
+    return ddl_drop_run(set);
 }

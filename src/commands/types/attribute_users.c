@@ -88,13 +88,31 @@ static Status follow(DefinitionVisitor *visitor, const DefinitionOwner *user, co
     return OK;
 }
 
+/* The type's own object, its users, and whatever selects a field, since an unresolved definition of
+   an earlier release may name the type without depending on it. */
+static OidList nearby_owners(Ddl *d, Oid type)
+{
+    const Object *owner = catalog_type_object(d->catalog, type);
+    ObjectList all = catalog_possible_holders(d->catalog, d->scope, owner->oid);
+    ObjectList readers = catalog_possible_field_readers(d->catalog, d->scope);
+
+    array_push(d->scope, &all, owner);
+    for (uint32_t i = 0; i < readers.count; i++)
+        array_push(d->scope, &all, readers.data[i]);
+    object_list_sort(&all);
+    return ddl_definition_owners_among(d, &all);
+}
+
 static Search start_search(Ddl *d, const AttributeChange *change)
 {
-    Search search = {
-        .visitor = {d, may_use, follow}, .change = change, .objects = ddl_definition_owners(d)};
+    Search search = {.visitor = {d, may_use, follow},
+                     .change = change,
+                     .objects = nearby_owners(d, change->type)};
 
     for (uint32_t i = 0; i < search.objects.count && !search.has_values; i++)
         look_for_values(&search, catalog_by_oid(d->catalog, search.objects.data[i]));
+    if (search.has_values) /* they can reach any definition, through routines and operators */
+        search.objects = ddl_definition_owners(d);
     return search;
 }
 

@@ -3,6 +3,7 @@
 // Keeps stored row values in step with their type. Values hold their fields by position, so that
 // storage can compare and print them without the catalog; adding or dropping an attribute therefore
 // rewrites the tables that store the type. See composite.h.
+#include "catalog/lookup.h"
 #include "commands/acl/privilege.h"
 #include "commands/stored/used.h"
 #include "commands/table/alter_int.h"
@@ -159,6 +160,17 @@ static Status check_definitions(Ddl *d, Oid type, const Object *user)
     return E_DEPENDENT_OBJECTS;
 }
 
+static void each_holder(Users *users, ObjectKind kind, bool (*visit)(void *arg, const Object *))
+{
+    Ddl *d = users->d;
+    const Object *owner = catalog_type_object(d->catalog, users->type);
+    ObjectList holders = {0};
+
+    if (owner)
+        holders = catalog_possible_holders(d->catalog, d->scope, owner->oid);
+    object_list_each(&holders, kind, visit, users);
+}
+
 RowChange ddl_row_change_begin(Ddl *d, Oid object)
 {
     Oid type = catalog_object_type(catalog_by_oid(d->catalog, object));
@@ -192,7 +204,7 @@ Status ddl_row_change_end(Ddl *d, const RowChange *change)
     bool retyped =
         before.count == after.count && !type_equal(before.columns[at].type, after.columns[at].type);
     TRY(ddl_lock_attributes(d, change->type));
-    catalog_each(d->catalog, OBJECT_TABLE, add_table, &users);
+    each_holder(&users, OBJECT_TABLE, add_table);
     for (uint32_t i = 0; i < users.tables.count; i++) {
         TRY(ddl_lock(d, users.tables.data[i], TABLE_ACCESS_EXCLUSIVE));
         const Object *table = catalog_by_oid(d->catalog, users.tables.data[i]);
@@ -209,7 +221,7 @@ Status ddl_row_change_end(Ddl *d, const RowChange *change)
     }
     if (users.tables.count && before.count != after.count)
         TRY(reshape_deferred(d, change));
-    catalog_each(d->catalog, OBJECT_VIEW, add_view, &users);
+    each_holder(&users, OBJECT_VIEW, add_view);
     for (uint32_t i = 0; i < users.views.count && !d->cascading; i++)
         TRY(check_definitions(d, change->type, catalog_by_oid(d->catalog, users.views.data[i])));
 done:

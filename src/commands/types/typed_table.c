@@ -4,6 +4,7 @@
 // same action as ALTER TABLE. See typed_table.h.
 #include "commands/types/typed_table.h"
 
+#include "catalog/lookup.h"
 #include "catalog/partition/inheritance.h"
 #include "catalog/partition/partition.h"
 #include "commands/acl/privilege.h"
@@ -115,10 +116,11 @@ static bool add_table(void *arg, const Object *table)
 static Status find_tables(Search *search, const Object *type, bool cascade)
 {
     Ddl *d = search->d;
+    ObjectList users = catalog_possible_users(d->catalog, d->scope, type->oid);
 
     search->type = type->oid;
     catalog_pin(d->catalog, d->scope);
-    catalog_each(d->catalog, OBJECT_TABLE, add_table, search);
+    object_list_each(&users, OBJECT_TABLE, add_table, search);
     if (cascade || search->found.count == 0)
         return OK;
     error_raise(d->ctx, E_DEPENDENT_OBJECTS,
