@@ -57,12 +57,6 @@ static bool has_large_value(const Run *run)
     return false;
 }
 
-static bool needs_plan(const Run *run)
-{
-    return run->prepared && !run->has_plan &&
-           !(run->portal && (run->portal->rows || run->portal->done));
-}
-
 /* In a cluster, a statement is routed by its own plan, which must therefore be complete. */
 bool custom_plan_may_outline(const Session *session, const Prepared *prepared)
 {
@@ -75,7 +69,8 @@ Status custom_plan_replace_outline(Session *session, Run *run)
     Prepared *prepared = run->prepared;
     PlannedStatement *plan = &run->plan;
 
-    if (!needs_plan(run) || !prepared->plan.is_outline)
+    /* A portal's rows may be those of an attempt that is being repeated. */
+    if (run->portal && (run->portal->complete || run->portal->done))
         return OK;
     uint32_t first_rows = first_rows_of_query(run->ast);
     bool uses_values = custom_plan_is_allowed(session->settings) && !has_large_value(run);
@@ -112,7 +107,8 @@ Status custom_plan_try(Session *session, Run *run)
     Prepared *prepared = run->prepared;
     PlannedStatement *plan = &run->plan;
 
-    if (run->params_count == 0 || !needs_plan(run))
+    if (prepared == NULL || run->params_count == 0 || run->has_plan ||
+        (run->portal && (run->portal->rows || run->portal->done)))
         return OK;
     uint32_t misses = prepared->custom_misses;
     CustomPlanning planning = {.may_gain = true};

@@ -9,7 +9,8 @@
 
 /* Whether the statement's own plan may be an outline (sql/plan/partition_survey.h). */
 bool custom_plan_may_outline(const Session *session, const Prepared *prepared);
-/* If the statement's own plan is an outline, sets run->plan and run->has_plan. */
+/* Sets run->plan and run->has_plan, unless the run only fetches a portal's rows.
+   REQUIRES: the run has no plan, and the statement's own is an outline. */
 Status custom_plan_replace_outline(Session *session, Run *run);
 
 /* Sets run->plan and run->has_plan if a custom plan is clearly cheaper than the prepared one.

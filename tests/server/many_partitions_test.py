@@ -146,6 +146,17 @@ def test_a_portal_reads_all_its_partitions(program):
             expect(found == list(range(first, PARTITIONS)), found)
 
 
+def test_a_portal_is_planned_again_after_a_wait(program):
+    with database(program) as (server, client), Client(server) as other:
+        other.rows("BEGIN; CREATE UNIQUE INDEX ON p5 (v)")
+        client.send(parse("UPDATE p SET k = k + 11 WHERE k = $1 RETURNING k"), bind([b"40"]),
+                    execute(rows_max=5), message("S"))
+        wait_for(lambda: other.value("SELECT count(*) FROM pg_locks WHERE NOT granted") == "1", "the wait")
+        other.rows("COMMIT")
+        answer = client.until_ready()
+        expect([m.columns()[0] for m in answer if m.kind == "D"] == [b"51"], error_of(answer))
+
+
 def test_a_routine_locks_only_its_partition(program):
     with database(program) as (_, client):
         client.rows("""CREATE FUNCTION touch(n int) RETURNS int LANGUAGE plpgsql AS $$ BEGIN
