@@ -25,6 +25,7 @@
 #include "session/session_snapshot.h"
 #include "session/table_locks.h"
 #include "sql/set_form.h"
+#include "storage/compaction/storage_vacuum.h"
 #include "txn/remote.h"
 
 #include <stdio.h>
@@ -434,7 +435,7 @@ static Status visit_tables(Session *session, TableList *list, bool settles)
             txn_rollback_to(session->txn, before);
     }
     if (settles)
-        TRY(storage_checkpoint(&session->ctx, session->node->storage));
+        TRY(storage_vacuum(&session->ctx, session->node->storage));
 done:
     return st;
 }

@@ -68,7 +68,8 @@ static Storage *make(const StorageOptions *options, Files *files)
     mutex_init(&storage->commit_mutex);
     mutex_init(&storage->structure_mutex);
     condition_init(&storage->changed);
-    rwlock_init(&storage->dropped_lock);
+    storage_drops_init(storage);
+    storage_reclaimer_init(storage);
     mutex_init(&storage->manifest_mutex);
     mutex_init(&storage->horizon_mutex);
     storage->manifest = manifest_new();
@@ -233,6 +234,7 @@ static Status open_wos(Ctx *ctx, Storage *storage)
     }
     storage->stored_ts = storage->flushed_ts;
     TRY(storage_read_drops(ctx, storage));
+    TRY(storage_read_garbage(ctx, storage));
     TRY(storage_read_manifest(ctx, storage));
 done:
     scope_close(scope);
@@ -339,8 +341,8 @@ static void destroy(Storage *storage)
     mutex_free(&storage->commit_mutex);
     mutex_free(&storage->structure_mutex);
     condition_free(&storage->changed);
-    rwlock_free(&storage->dropped_lock);
-    mem_free(storage->dropped);
+    storage_drops_free(storage);
+    storage_reclaimer_free(storage);
     mem_free(storage->flush_message);
     paged_close(storage->paged);
     cipher_paged_close(storage->cipher_paged);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The open storage, for the files storage_*.c. Locks, taken in this order and never the other way:
+//   drops.mutex      the notes on dropped relations, across their write to tier 3's meta
 //   manifest_mutex   changes of tier 5's manifest, across their write to tier 3's meta
 //   commit_mutex     the commit's critical section: next commit_ts, the active generation
 //   structure_mutex  the layers, the current view, what background threads do; held briefly, never
@@ -16,6 +17,7 @@
 #include "storage/compaction/mover.h"
 #include "storage/compaction/storage_drop.h"
 #include "storage/compaction/storage_files.h"
+#include "storage/compaction/storage_reclaim.h"
 #include "storage/outside.h"
 #include "storage/replica/replica_int.h"
 #include "storage/sharded/shard_storage.h"
@@ -31,6 +33,7 @@
 #define META_DROPPED             STR("dropped/")
 #define META_DROPPING            STR("dropping/")
 #define META_FILES               STR("ros/")
+#define META_GARBAGE             STR("garbage")
 #define META_HISTORY             STR("history")
 #define FLUSH_LAYERS_MAX         8u
 #define GENERATION_BYTES_DEFAULT ((size_t)64 << 20)
@@ -62,15 +65,6 @@ typedef struct OpenBatch {
     struct OpenBatch *next;
     LogPosition position; /* of its first piece */
 } OpenBatch;
-
-/* A relation that nobody will read again, once `ts` is durable and below the horizon. */
-typedef struct DroppedRelation {
-    RelationId relation;
-    Timestamp ts;
-    bool effective; /* now: rows of it are dropped wherever they are met */
-    bool recorded;  /* in tier 3's meta, its rows there are deleted */
-    bool saved;     /* tier 3's meta has it as pending */
-} DroppedRelation;
 
 struct Storage {
     StorageOptions options;
@@ -153,11 +147,8 @@ struct Storage {
     Timestamp moving_ts;  /* a move reads at it; 0: none does */
     Mover mover;
 
-    RwLock dropped_lock;
-    DroppedRelation *dropped; /* by relation id */
-    uint32_t dropped_count;
-    uint32_t dropped_cap;
-    _Atomic bool dropped_any; /* some are effective */
+    Drops drops;
+    Reclaimer reclaimer;
 };
 
 /* --- storage.c ----------------------------------------------------------------------------- */

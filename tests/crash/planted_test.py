@@ -76,7 +76,8 @@ BUGS = {
     "load-forgotten": (
         "the log goes, and with it the only word of a load",
         "src/storage/compaction/storage_flush.c",
-        "storage_save_tables(ctx, storage, &edit)", "wos_meta_write(ctx, storage->wos, &edit, 1)"),
+        "storage_save_tables(ctx, storage, &batch)",
+        "wos_meta_write(ctx, storage->wos, batch.edits.data, batch.edits.count)"),
     "load-over-rows": (
         "rows are loaded among others that old snapshots see",
         "src/storage/write/load.c",

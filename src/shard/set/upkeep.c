@@ -6,6 +6,7 @@
 #include "monitor/replication.h"
 #include "node/piece.h"
 #include "shard/set/participant.h"
+#include "storage/compaction/storage_vacuum.h"
 #include "storage/relation_bytes.h"
 
 Status upkeep_serve_settle(Ctx *ctx, Served *call)
@@ -17,6 +18,7 @@ Status upkeep_serve_settle(Ctx *ctx, Served *call)
     shard_raise(&call->service->horizon, bytes_take_u64(&call->body));
     while (call->body.rest.len >= sizeof(RelationId))
         TRY(storage_settle(ctx, storage, bytes_take_u32(&call->body)));
+    TRY(storage_vacuum(ctx, storage));
 done:
     return st;
 }

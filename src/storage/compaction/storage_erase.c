@@ -30,13 +30,7 @@ static Status pass_horizon(Ctx *ctx UNUSED, Erasure *self, bool *is_done)
 
 static Status finish_drops(Ctx *ctx UNUSED, Erasure *self, bool *is_done)
 {
-    Storage *storage = self->storage;
-
-    *is_done = true;
-    rwlock_lock_read(&storage->dropped_lock);
-    for (uint32_t i = 0; i < storage->dropped_count; i++)
-        *is_done &= storage->dropped[i].ts > self->ts || storage->dropped[i].recorded;
-    rwlock_unlock(&storage->dropped_lock);
+    *is_done = storage_has_finished_drops(self->storage, self->ts);
     return OK;
 }
 

@@ -193,9 +193,8 @@ static RosTable *keep_loads(const Storage *storage, const TableSwitch *change)
     const RosTable *now = manifest_table(storage->manifest, change->relation);
     RosTable *table = change->table;
 
-    if (table)
-        table->loaded_ts = change->loaded_ts;
-    if (!table || !now || now->loaded_ts == change->loaded_ts)
+    table->loaded_ts = change->loaded_ts;
+    if (!now || now->loaded_ts == change->loaded_ts)
         return table;
     RosTable *both = ros_table_overlay(table, now, (LoadTime){.after = change->loaded_ts});
     ros_table_unref(table);
@@ -206,25 +205,21 @@ Status storage_switch_table(Ctx *ctx, Storage *storage, const TableSwitch *chang
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "switch");
-    WosMeta edits[2] = {{.key = meta_key(scope, change->relation), .remove = !change->table}};
+    WosMeta edit = {.key = meta_key(scope, change->relation)};
     RosTable *table = change->table;
     StrBuf value;
 
     strbuf_init_in(&value, scope);
     mutex_lock(&storage->manifest_mutex);
-    *switched = !table || !storage_is_dropped(storage, change->relation);
+    *switched = !storage_is_dropped(storage, change->relation);
     if (!*switched)
         goto done;
-    if (table) {
-        table = keep_loads(storage, change);
-        ros_table_encode(&value, table);
-        edits[0].value = strbuf_str(&value);
-        /* Should the write fail, nobody knows if it happened: the files must stay. */
-        set_obsolete(table, false);
-    }
-    if (change->extra)
-        edits[1] = *change->extra;
-    TRY(wos_meta_write(ctx, storage->wos, edits, change->extra ? 2 : 1));
+    table = keep_loads(storage, change);
+    ros_table_encode(&value, table);
+    edit.value = strbuf_str(&value);
+    /* Should the write fail, nobody knows if it happened: the files must stay. */
+    set_obsolete(table, false);
+    TRY(wos_meta_write(ctx, storage->wos, &edit, 1));
     publish(storage, change->relation, table);
     table = NULL;
 done:
@@ -234,35 +229,50 @@ done:
     return st;
 }
 
-Status storage_save_tables(Ctx *ctx, Storage *storage, const WosMeta *extra)
+Status storage_remove_tables(Ctx *ctx, Storage *storage, const RelationId *relations,
+                             uint32_t count, MetaBatch *batch)
 {
     Status st = OK;
-    Scope *scope = scope_open(NULL, "save");
-    uint32_t count = 0;
+
+    /* After a switch that failed, meta may have a table that the manifest lacks. */
+    for (uint32_t i = 0; i < count; i++)
+        array_push(batch->scope, &batch->edits,
+                   (WosMeta){.key = meta_key(batch->scope, relations[i]), .remove = true});
+    mutex_lock(&storage->manifest_mutex);
+    TRY(wos_meta_write(ctx, storage->wos, batch->edits.data, batch->edits.count));
+    for (uint32_t i = 0; i < count; i++) {
+        if (manifest_table(storage->manifest, relations[i]))
+            publish(storage, relations[i], NULL);
+    }
+done:
+    mutex_unlock(&storage->manifest_mutex);
+    return st;
+}
+
+Status storage_save_tables(Ctx *ctx, Storage *storage, MetaBatch *batch)
+{
+    Status st = OK;
+    Scope *scope = batch->scope;
 
     mutex_lock(&storage->manifest_mutex); /* so that the manifest stays */
     const Manifest *manifest = storage->manifest;
-    WosMeta *edits = scope_new_array(scope, WosMeta, manifest->tables_count + 1);
     for (uint32_t i = 0; i < manifest->tables_count; i++) {
         const RosTable *table = manifest->tables[i];
-        StrBuf *value = scope_new(scope, StrBuf);
 
         if (!table->unsaved)
             continue;
+        StrBuf *value = scope_new(scope, StrBuf);
         strbuf_init_in(value, scope);
         ros_table_encode(value, table);
-        edits[count++] =
-            (WosMeta){.key = meta_key(scope, table->relation), .value = strbuf_str(value)};
+        array_push(scope, &batch->edits,
+                   (WosMeta){.key = meta_key(scope, table->relation), .value = strbuf_str(value)});
     }
-    if (extra)
-        edits[count++] = *extra;
-    if (count)
-        TRY(wos_meta_write(ctx, storage->wos, edits, count));
+    if (batch->edits.count)
+        TRY(wos_meta_write(ctx, storage->wos, batch->edits.data, batch->edits.count));
     for (uint32_t i = 0; i < manifest->tables_count; i++)
         manifest->tables[i]->unsaved = false;
 done:
     mutex_unlock(&storage->manifest_mutex);
-    scope_close(scope);
     return st;
 }
 

@@ -6,7 +6,14 @@
 #ifndef DBASPOT_STORAGE_STORAGE_FILES_H
 #define DBASPOT_STORAGE_STORAGE_FILES_H
 
+#include "base/array.h"
 #include "storage/storage_int.h"
+
+/* One atomic batch for tier 3's meta, as it is being gathered. */
+typedef struct MetaBatch {
+    Scope *scope;
+    ARRAY(WosMeta) edits;
+} MetaBatch;
 
 /* --- storage_files.c ----------------------------------------------------------------------- */
 /* A reference on the current manifest. */
@@ -16,17 +23,19 @@ Status storage_read_manifest(Ctx *ctx, Storage *storage);
 /* What tier 5 has of a relation from now on. */
 typedef struct TableSwitch {
     RelationId relation;
-    RosTable *table;      /* its reference passes; NULL: nothing */
-    Timestamp loaded_ts;  /* of the table that it was made from: what was loaded since is kept */
-    const WosMeta *extra; /* goes into the same batch; NULL: none */
+    RosTable *table;     /* its reference passes */
+    Timestamp loaded_ts; /* of the table that it was made from: what was loaded since is kept */
 } TableSwitch;
 /* False: the relation was dropped, nothing happened. */
 Status storage_switch_table(Ctx *ctx, Storage *storage, const TableSwitch *change, bool *switched);
+/* Writes the batch, together with the removal of what tier 5 has of these dropped relations. */
+Status storage_remove_tables(Ctx *ctx, Storage *storage, const RelationId *relations,
+                             uint32_t count, MetaBatch *batch);
 /* A new manifest, which the next view has; the table's reference passes. REQUIRES(manifest_mutex),
    unless nobody reads yet. */
 void storage_replace_table(Storage *storage, RelationId relation, RosTable *table);
-/* Writes the tables to tier 3's meta that have changed without; `extra` (may be NULL) with them. */
-Status storage_save_tables(Ctx *ctx, Storage *storage, const WosMeta *extra);
+/* Writes the batch, together with the tables whose changes tier 3's meta does not have yet. */
+Status storage_save_tables(Ctx *ctx, Storage *storage, MetaBatch *batch);
 /* Removes files that no table has: a crash left them. Before anybody reads. Unless the manifest
    is proved complete, they are only renamed. */
 Status storage_sweep_files(Ctx *ctx, Storage *storage);

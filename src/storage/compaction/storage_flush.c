@@ -87,6 +87,7 @@ typedef struct Flush {
     uint64_t tombstones;
     RelationId relation; /* the one that is being written, and its versions so far */
     uint64_t relation_versions;
+    GarbageMeter garbage;
 } Flush;
 
 /* The oldest frozen layers that are not flushed. REQUIRES(structure_mutex). */
@@ -129,18 +130,25 @@ static Status put_version(Ctx *ctx, void *arg, RelationId relation, const DeltaV
     flush->versions++;
     paged_visit(version->row_len);
     flush->tombstones += tombstone;
+    if (tombstone || (relation & RELATION_OVERFLOW_BIT))
+        storage_meter_garbage(flush->storage, relation, version, &flush->garbage);
     return wos_loader_put(ctx, flush->loader, relation, delta_version_key(version),
                           version->commit_ts, delta_version_row(version), tombstone);
 }
 
 Status storage_set_flushed(Ctx *ctx, Storage *storage, LogPosition position, Timestamp ts)
 {
-    Status st = OK;
     uint64_t value[2] = {position, ts};
-    WosMeta edit = {META_FLUSHED, {(const char *)value, sizeof value}, false};
+    MetaBatch batch = {.scope = scope_open(NULL, "flushed")};
 
-    TRY(storage_save_drops(ctx, storage, ts));
-    TRY(storage_save_tables(ctx, storage, &edit));
+    array_push(batch.scope, &batch.edits,
+               (WosMeta){META_FLUSHED, {(const char *)value, sizeof value}, false});
+    storage_begin_saving_drops(storage, position, ts, &batch);
+    storage_save_garbage(storage, &batch);
+    Status st = storage_save_tables(ctx, storage, &batch);
+    storage_end_saving_drops(storage, position, st == OK);
+    scope_close(batch.scope);
+    TRY(st);
     mutex_lock(&storage->structure_mutex);
     storage->flushed_position = position;
     storage->flushed_ts = ts;
@@ -164,16 +172,19 @@ static Status write_flush(Ctx *ctx, Storage *storage, Flush *flush)
     storage_move_before_flush(storage, flush->generations, flush->count, flush->last_ts);
     spec.horizon = storage_horizon(storage);
     spec.manifest = storage_manifest(storage);
+    flush->garbage.scope = scope_open(NULL, "garbage");
     TRY(wos_loader_open(ctx, storage->wos, &flush->loader));
     TRY(storage_merge(ctx, storage, &spec));
     note_relation(flush, 0);
     TRY(wos_loader_ingest(ctx, flush->loader));
+    storage_note_metered(storage, &flush->garbage);
     if (atomic_load(&storage->halted))
         FAIL(ctx, E_ADMIN_SHUTDOWN, "the database is being closed");
     /* Behind the last commit there may be pieces of one that failed, which nobody waits for. */
     flush->replay_from = MIN(flush->replay_from, wal_durable_position(storage->wal));
     TRY(storage_set_flushed(ctx, storage, flush->replay_from, flush->last_ts));
 done:
+    scope_close(flush->garbage.scope);
     wos_loader_close(flush->loader);
     manifest_unref(spec.manifest);
     return st;

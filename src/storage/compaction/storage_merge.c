@@ -12,7 +12,8 @@
 
 #include <stdlib.h>
 
-#define PURGE_POLL_NS INT64_C(200000000)
+#define PURGE_POLL_NS   INT64_C(200000000)
+#define RECLAIM_POLL_NS INT64_C(1000000000)
 
 enum { LAYERS_CALM = 3, LAYERS_MANY = 8, CANCEL_EVERY = 1024, SWEEP_SHARE = 4 };
 
@@ -214,12 +215,14 @@ static bool choose_swept_locked(Storage *storage, uint32_t *first)
     for (uint32_t i = 0; i < storage->layers_count; i++) {
         const Layer *layer = &storage->layers[i];
 
+        if (!layer->flushed)
+            continue;
         size_t bytes = generation_bytes(layer->generation);
-        size_t gone = storage_dropped_bytes(storage, layer->generation) +
+        size_t gone = generation_dropped_bytes(layer->generation) +
                       moved_bytes_locked(storage, layer->generation);
         size_t left = bytes - MIN(gone, bytes);
 
-        if (layer->flushed && gone > bytes / SWEEP_SHARE &&
+        if (gone > bytes / SWEEP_SHARE &&
             (!storage->wos || left < storage_cache_room(storage) / SWEEP_SHARE)) {
             *first = i;
             return true;
@@ -321,7 +324,7 @@ static bool join_some_locked(Storage *storage)
     generation_freeze(joined.generation);
 
     mutex_lock(&storage->structure_mutex);
-    with.generation = joined.generation;
+    with.generation = generation_ref(joined.generation);
     if (merged && replace_locked(storage, generations, count, &with, &dead)) {
         storage_evict_locked(storage, &evicted);
     } else {
@@ -334,6 +337,9 @@ static bool join_some_locked(Storage *storage)
         generation_unref(generations[i]);
     storage_view_free(dead);
     storage_view_free(evicted);
+    if (merged)
+        storage_find_drops(storage, joined.generation);
+    generation_unref(joined.generation);
     mutex_lock(&storage->structure_mutex);
     return merged;
 }
@@ -396,6 +402,7 @@ static void add_loaded(Storage *storage, DeltaGeneration *generation, Timestamp 
     ViewState *evicted = NULL;
 
     generation_freeze(generation);
+    generation_ref(generation); /* the layer's */
     mutex_lock(&storage->structure_mutex);
     bool added = !atomic_load(&storage->load_abandoned) && storage->layers_count < LAYERS_MAX;
     if (added) {
@@ -411,7 +418,9 @@ static void add_loaded(Storage *storage, DeltaGeneration *generation, Timestamp 
         }
     }
     mutex_unlock(&storage->structure_mutex);
-    if (!added)
+    if (added)
+        storage_find_drops(storage, generation);
+    else
         generation_unref(generation);
     storage_view_free(dead);
     storage_view_free(evicted);
@@ -433,7 +442,6 @@ Status storage_load(Ctx *ctx, Storage *storage)
     mutex_unlock(&storage->horizon_mutex);
     TRY(wos_walk(ctx, storage->wos, load_version, &load));
     add_loaded(storage, load.joined.generation, load.ts);
-    load.joined.generation = NULL;
 done:
     generation_unref(load.joined.generation);
     manifest_unref(load.manifest);
@@ -472,12 +480,28 @@ static bool purge_some_locked(Storage *storage)
     return true;
 }
 
+/* False: nothing is due. REQUIRES(structure_mutex), left meanwhile. */
+static bool reclaim_some_locked(Storage *storage)
+{
+    if (!storage_reclaim_waits(storage))
+        return false;
+    mutex_unlock(&storage->structure_mutex);
+    bool has_run = storage_reclaim_due(storage);
+    mutex_lock(&storage->structure_mutex);
+    return has_run;
+}
+
 /* REQUIRES(structure_mutex). */
 static void rest_locked(Storage *storage)
 {
+    if (storage_reclaim_is_urgent(storage))
+        return;
     if (storage->mover.purges_count)
         condition_wait_until(&storage->changed, &storage->structure_mutex,
                              clock_mono_ns() + PURGE_POLL_NS);
+    else if (storage_reclaim_waits(storage))
+        condition_wait_until(&storage->changed, &storage->structure_mutex,
+                             clock_mono_ns() + RECLAIM_POLL_NS);
     else
         condition_wait(&storage->changed, &storage->structure_mutex);
 }
@@ -515,7 +539,8 @@ void storage_merger_main(void *arg)
             wos_compact(storage->wos);
             mutex_lock(&storage->structure_mutex);
         } else if (!join_some_locked(storage) && !purge_some_locked(storage) &&
-                   !join_files_locked(storage, &flushes_count) && !storage->stopping) {
+                   !reclaim_some_locked(storage) && !join_files_locked(storage, &flushes_count) &&
+                   !storage->stopping) {
             rest_locked(storage);
         }
     }

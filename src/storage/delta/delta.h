@@ -56,6 +56,9 @@ uint64_t generation_relation_rows(const DeltaGeneration *generation, RelationId 
 /* Versions written to it, also of keys that were there. */
 uint64_t generation_relation_versions(const DeltaGeneration *generation, RelationId relation);
 uint64_t generation_relation_bytes(const DeltaGeneration *generation, RelationId relation);
+/* Counts the relation's memory in generation_dropped_bytes, once however often it is called. */
+void generation_note_dropped(DeltaGeneration *generation, RelationId relation);
+size_t generation_dropped_bytes(const DeltaGeneration *generation);
 /* The smallest and largest commit_ts in it; 0 and 0 while it is empty. */
 Timestamp generation_first_ts(const DeltaGeneration *generation);
 Timestamp generation_last_ts(const DeltaGeneration *generation);

@@ -21,6 +21,7 @@ struct DeltaGeneration {
     _Atomic bool frozen;
     _Atomic uint64_t first_ts; /* 0: nothing yet */
     _Atomic uint64_t last_ts;
+    _Atomic size_t dropped_bytes;
     DeltaArena arena;
     DeltaMap map;
     _Atomic(DeltaRelation *) buckets[BUCKETS_COUNT];
@@ -31,7 +32,7 @@ DeltaGeneration *generation_new(void)
     DeltaGeneration *generation = mem_alloc_zero(sizeof *generation);
 
     atomic_store(&generation->references, 1);
-    generation->map = (DeltaMap){generation->buckets, BUCKETS_COUNT};
+    generation->map = (DeltaMap){.buckets = generation->buckets, .buckets_count = BUCKETS_COUNT};
     delta_arena_init(&generation->arena, FIRST_BLOCK_BYTES, false, NULL);
     return generation;
 }
@@ -130,6 +131,20 @@ uint64_t generation_relation_versions(const DeltaGeneration *generation, Relatio
     const DeltaRelation *found = delta_map_get(&generation->map, relation);
 
     return found ? atomic_load_explicit(&found->versions_count, memory_order_relaxed) : 0;
+}
+
+void generation_note_dropped(DeltaGeneration *generation, RelationId relation)
+{
+    DeltaRelation *found = delta_map_get(&generation->map, relation);
+
+    if (found && !atomic_exchange(&found->is_dropped, true))
+        atomic_fetch_add(&generation->dropped_bytes,
+                         sizeof *found + sizeof(DeltaNode) + atomic_load(&found->bytes));
+}
+
+size_t generation_dropped_bytes(const DeltaGeneration *generation)
+{
+    return atomic_load(&generation->dropped_bytes);
 }
 
 static void note_growth(DeltaRelation *relation, uint64_t versions, uint64_t keys, uint64_t bytes)
@@ -278,15 +293,12 @@ void generation_install(DeltaGeneration *generation, WriteSet *set, Timestamp co
     if (!adopt)
         install.copies = delta_arena_alloc(&generation->arena, live_bytes);
     note_time(generation, commit_ts);
-    for (uint32_t i = 0; i < set->map.buckets_count; i++) {
-        DeltaRelation *from = atomic_load_explicit(&set->map.buckets[i], memory_order_relaxed);
-        for (; from; from = from->next) {
-            if (atomic_load_explicit(&from->keys_count, memory_order_relaxed) == 0)
-                continue;
-            install.to = delta_map_make(&generation->map, &generation->arena, from->id);
-            if (!adopt || relation_is_journal(from->id) || !install_tree(&install, from))
-                install_versions(&install, &from->tree);
-        }
+    for (DeltaRelation *from = delta_map_all(&set->map); from; from = from->next) {
+        if (atomic_load_explicit(&from->keys_count, memory_order_relaxed) == 0)
+            continue;
+        install.to = delta_map_make(&generation->map, &generation->arena, from->id);
+        if (!adopt || relation_is_journal(from->id) || !install_tree(&install, from))
+            install_versions(&install, &from->tree);
     }
     if (adopt)
         delta_arena_adopt(&generation->arena, &set->rows);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The relations of a generation or a write set. A relation is pushed in front of its bucket's list
-// by compare and swap, so that two threads cannot add it twice. Any thread.
+// The relations of a generation or a write set. A relation takes the first empty link on its hash's
+// path by compare and swap, so that two threads cannot add it twice. Any thread.
 #include "storage/delta/map.h"
 
 #include "base/array.h"
@@ -10,28 +10,49 @@
 
 #include <stdlib.h>
 
-static _Atomic(DeltaRelation *) *bucket_of(const DeltaMap *map, RelationId id)
+/* NULL if it is not there; then it belongs in *link. */
+static inline DeltaRelation *find(const DeltaMap *map, RelationId id,
+                                  _Atomic(DeltaRelation *) **link)
 {
-    return &map->buckets[hash_u64(id) & (map->buckets_count - 1)];
+    uint64_t path = hash_u64(id);
+
+    *link = &map->buckets[path & (map->buckets_count - 1)];
+    for (;; path <<= 1) {
+        DeltaRelation *relation = atomic_load_explicit(*link, memory_order_acquire);
+
+        if (!relation || relation->id == id)
+            return relation;
+        *link = &relation->children[path >> 63];
+    }
 }
 
-static DeltaRelation *find(DeltaRelation *relation, RelationId id)
+void delta_map_clear(DeltaMap *map)
 {
-    while (relation && relation->id != id)
-        relation = relation->next;
-    return relation;
+    for (uint32_t i = 0; i < map->buckets_count; i++)
+        atomic_store_explicit(&map->buckets[i], NULL, memory_order_relaxed);
+    atomic_store_explicit(&map->last, NULL, memory_order_relaxed);
 }
 
 DeltaRelation *delta_map_get(const DeltaMap *map, RelationId id)
 {
-    return find(atomic_load_explicit(bucket_of(map, id), memory_order_acquire), id);
+    _Atomic(DeltaRelation *) *link;
+
+    return find(map, id, &link);
+}
+
+static void add_to_list(DeltaMap *map, DeltaRelation *relation)
+{
+    DeltaRelation *last = delta_map_all(map);
+
+    do {
+        relation->next = last;
+    } while (!atomic_compare_exchange_weak(&map->last, &last, relation));
 }
 
 DeltaRelation *delta_map_make(DeltaMap *map, DeltaArena *arena, RelationId id)
 {
-    _Atomic(DeltaRelation *) *bucket = bucket_of(map, id);
-    DeltaRelation *first = atomic_load_explicit(bucket, memory_order_acquire);
-    DeltaRelation *found = find(first, id);
+    _Atomic(DeltaRelation *) *link;
+    DeltaRelation *found = find(map, id, &link);
 
     if (LIKELY(found != NULL))
         return found;
@@ -40,15 +61,13 @@ DeltaRelation *delta_map_make(DeltaMap *map, DeltaArena *arena, RelationId id)
     DeltaRelation *made = delta_arena_alloc(arena, sizeof *made);
     memset(made, 0, sizeof *made);
     made->id = id;
-    for (;;) {
-        made->next = first;
-        if (atomic_compare_exchange_weak_explicit(bucket, &first, made, memory_order_acq_rel,
-                                                  memory_order_acquire))
-            return made;
-        found = find(first, id);
+    while (!atomic_compare_exchange_strong(link, &found, made)) {
+        found = find(map, id, &link);
         if (found)
             return found;
     }
+    add_to_list(map, made);
+    return made;
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -62,12 +81,9 @@ uint32_t delta_map_list(const DeltaMap *map, Scope *scope, DeltaRelation ***out)
 {
     ARRAY(DeltaRelation *) list = {0};
 
-    for (uint32_t i = 0; i < map->buckets_count; i++) {
-        DeltaRelation *relation = atomic_load_explicit(&map->buckets[i], memory_order_acquire);
-        for (; relation; relation = relation->next) {
-            if (atomic_load_explicit(&relation->keys_count, memory_order_relaxed))
-                array_push(scope, &list, relation);
-        }
+    for (DeltaRelation *relation = delta_map_all(map); relation; relation = relation->next) {
+        if (atomic_load_explicit(&relation->keys_count, memory_order_relaxed))
+            array_push(scope, &list, relation);
     }
     if (list.count)
         qsort(list.data, list.count, sizeof *list.data, compare_ids);

@@ -513,9 +513,6 @@ Status wos_each_relation(Ctx *ctx, Wos *wos, RelationId first, void (*each)(Rela
     return rocks_check(ctx, wos, error);
 }
 
-/* Puts what `arg` says into a batch. */
-typedef void (*FillBatch)(const Wos *wos, rocksdb_writebatch_t *batch, const void *arg);
-
 static Status write_once(Ctx *ctx, Wos *wos, FillBatch fill, const void *arg, char **error)
 {
     Status st = rocks_enter(ctx, wos);
@@ -530,8 +527,7 @@ static Status write_once(Ctx *ctx, Wos *wos, FillBatch fill, const void *arg, ch
     return OK;
 }
 
-/* One atomic batch, synced. */
-static Status write_batch(Ctx *ctx, Wos *wos, FillBatch fill, const void *arg)
+Status rocks_write_batch(Ctx *ctx, Wos *wos, FillBatch fill, const void *arg)
 {
     Status st = OK;
     char *error = NULL;
@@ -544,43 +540,21 @@ done:
     return st;
 }
 
-typedef struct RelationRange {
-    StrBuf low, high;
-} RelationRange;
-
-static void range_init(RelationRange *range, RelationId relation)
+void rocks_range_init(RocksRange *range, RelationId first, RelationId last)
 {
     strbuf_init(&range->low);
     strbuf_init(&range->high);
-    version_key_make(&range->low, relation, STR(""), TIMESTAMP_MAX, 0);
-    version_key_make(&range->high, relation + 1, STR(""), TIMESTAMP_MAX, 0);
+    version_key_make(&range->low, first, STR(""), TIMESTAMP_MAX, 0);
+    version_key_make(&range->high, last + 1, STR(""), TIMESTAMP_MAX, 0);
 }
 
-static void range_free(RelationRange *range)
+void rocks_range_free(RocksRange *range)
 {
     strbuf_free(&range->low);
     strbuf_free(&range->high);
 }
 
-static void delete_range(const Wos *wos, rocksdb_writebatch_t *batch, const void *arg)
-{
-    const RelationRange *range = arg;
-
-    rocksdb_writebatch_delete_range_cf(batch, wos->families[FAMILY_ROWS], range->low.ptr,
-                                       range->low.len, range->high.ptr, range->high.len);
-}
-
-Status wos_delete_relation(Ctx *ctx, Wos *wos, RelationId relation)
-{
-    RelationRange range;
-
-    range_init(&range, relation);
-    Status st = write_batch(ctx, wos, delete_range, &range);
-    range_free(&range);
-    return st;
-}
-
-static void compact_range(Wos *wos, const RelationRange *range)
+static void compact_range(Wos *wos, const RocksRange *range)
 {
     if (!rocks_try_enter(wos))
         return;
@@ -594,16 +568,16 @@ static void compact_range(Wos *wos, const RelationRange *range)
 
 void wos_compact(Wos *wos)
 {
-    compact_range(wos, &(RelationRange){0});
+    compact_range(wos, &(RocksRange){0});
 }
 
 void wos_compact_relation(Wos *wos, RelationId relation)
 {
-    RelationRange range;
+    RocksRange range;
 
-    range_init(&range, relation);
+    rocks_range_init(&range, relation, relation);
     compact_range(wos, &range);
-    range_free(&range);
+    rocks_range_free(&range);
 }
 
 /* --- meta ---------------------------------------------------------------------------------- */
@@ -631,7 +605,7 @@ static void put_edits(const Wos *wos, rocksdb_writebatch_t *batch, const void *a
 
 Status wos_meta_write(Ctx *ctx, Wos *wos, const WosMeta *edits, uint32_t count)
 {
-    return write_batch(ctx, wos, put_edits, &(MetaEdits){edits, count});
+    return rocks_write_batch(ctx, wos, put_edits, &(MetaEdits){edits, count});
 }
 
 Status wos_meta_get(Ctx *ctx, Scope *scope, Wos *wos, Str key, Str *value, bool *found)
@@ -733,8 +707,7 @@ void wos_stats(Wos *wos, WosStats *out)
     rocks_leave(wos);
 }
 
-/* Bytes in the files, about. */
-static uint64_t range_bytes(Wos *wos, const RelationRange *range)
+uint64_t rocks_range_bytes(Wos *wos, const RocksRange *range)
 {
     const char *starts[1] = {range->low.ptr};
     const char *limits[1] = {range->high.ptr};
@@ -754,12 +727,12 @@ static uint64_t range_bytes(Wos *wos, const RelationRange *range)
 
 void wos_relation_size(Wos *wos, RelationId relation, uint64_t *rows, uint64_t *bytes)
 {
-    RelationRange range;
+    RocksRange range;
     WosStats stats;
 
-    range_init(&range, relation);
-    uint64_t size = range_bytes(wos, &range);
-    range_free(&range);
+    rocks_range_init(&range, relation, relation);
+    uint64_t size = rocks_range_bytes(wos, &range);
+    rocks_range_free(&range);
     wos_stats(wos, &stats);
     double share = stats.files_bytes ? (double)size / (double)stats.files_bytes : 0;
     *rows = (uint64_t)(share * (double)stats.entries);

@@ -54,4 +54,28 @@ void rocks_leave(Wos *wos);
  */
 bool rocks_reopen(Wos *wos, char **error);
 
+/* Puts what `arg` says into a batch. */
+typedef void (*FillBatch)(const Wos *wos, rocksdb_writebatch_t *batch, const void *arg);
+/* One atomic batch, synced. REQUIRES: not entered. */
+Status rocks_write_batch(Ctx *ctx, Wos *wos, FillBatch fill, const void *arg);
+
+/* The version keys in [low, high). */
+typedef struct RocksRange {
+    StrBuf low, high;
+} RocksRange;
+
+/* All keys of the relations from `first` through `last`. */
+void rocks_range_init(RocksRange *range, RelationId first, RelationId last);
+void rocks_range_free(RocksRange *range);
+/* An estimate of its bytes in the files, including rows that a range deletion covers. */
+uint64_t rocks_range_bytes(Wos *wos, const RocksRange *range);
+
+typedef struct RowsFile {
+    Str first, last; /* its keys */
+    size_t bytes;
+} RowsFile;
+
+/* The files with rows, in the order of their first keys. The keys point into `live`. */
+RowsFile *rocks_list_files(Scope *scope, const rocksdb_livefiles_t *live, uint32_t *count);
+
 #endif

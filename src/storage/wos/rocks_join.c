@@ -12,18 +12,12 @@
 #define SMALL_BYTES   ((size_t)1 << 20)
 #define RUN_FILES_MIN 8u
 
-typedef struct RowsFile {
-    Str first, last; /* its keys */
-    size_t bytes;
-} RowsFile;
-
 static int by_first_key(const void *a, const void *b)
 {
     return version_key_compare(((const RowsFile *)a)->first, ((const RowsFile *)b)->first);
 }
 
-/* In the order of their first keys. The keys point into `live`. */
-static RowsFile *list_files(Scope *scope, const rocksdb_livefiles_t *live, uint32_t *count)
+RowsFile *rocks_list_files(Scope *scope, const rocksdb_livefiles_t *live, uint32_t *count)
 {
     RowsFile *files = scope_new_array(scope, RowsFile, (size_t)rocksdb_livefiles_count(live) + 1);
 
@@ -62,7 +56,7 @@ void wos_join_small_files(Wos *wos)
     Scope *scope = scope_open(NULL, "small files");
     const rocksdb_livefiles_t *live = rocksdb_livefiles(wos->db);
     uint32_t count, start = 0;
-    const RowsFile *files = list_files(scope, live, &count);
+    const RowsFile *files = rocks_list_files(scope, live, &count);
     Str reached = {0}; /* the greatest key of the files before */
 
     for (uint32_t i = 0; i < count; i++) {

@@ -198,7 +198,7 @@ static void compactions_drop_what_may_go(void **state)
     gone = RELATION + 2;
     wos_compact(wos);
     assert_true(versions_count(wos) <= 5);
-    assert_int_equal(wos_delete_relation(&ctx, wos, RELATION), OK);
+    assert_int_equal(wos_delete_relations(&ctx, wos, &(WosGarbage){.relation = RELATION}, 1), OK);
     expect(wos, "a", 1, 50, NULL);
     wos_close(wos);
     wos = open_wos();

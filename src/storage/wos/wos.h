@@ -117,8 +117,24 @@ Status wos_walk(Ctx *ctx, Wos *wos, WosEach each, void *arg);
 /* Calls `each` for the relations from `first` on that have versions. */
 Status wos_each_relation(Ctx *ctx, Wos *wos, RelationId first, void (*each)(RelationId relation));
 
-/* Deletes a relation's rows by range. */
-Status wos_delete_relation(Ctx *ctx, Wos *wos, RelationId relation);
+/* An estimate of what a compaction of the relation would free. */
+typedef struct WosGarbage {
+    RelationId relation;
+    uint64_t bytes;
+} WosGarbage;
+
+/* Less garbage than this is not worth a compaction of its own. */
+#define WOS_GARBAGE_BYTES_MIN ((uint64_t)1 << 20)
+
+/* Deletes the rows of relations, given in ascending order, with at most one synced batch. Files
+   that hold nothing else go at once. Sets `bytes` to what the remaining files keep of each. */
+Status wos_delete_relations(Ctx *ctx, Wos *wos, WosGarbage *relations, uint32_t count);
+/* The disk space of all versions of a key. It counts whole blocks, so for small rows it is right
+   only on average. */
+uint64_t wos_key_bytes(Wos *wos, RelationId relation, Str key);
+/* Compacts the ranges of relations, given in ascending order, in which garbage is at least one part
+   in `share` of the files to be rewritten. Sets `bytes` to 0 for those. */
+void wos_reclaim(Wos *wos, WosGarbage *relations, uint32_t count, uint32_t share);
 /* Rewrites everything, so that what may go does, tombstones too. */
 void wos_compact(Wos *wos);
 /* The same for one relation. */

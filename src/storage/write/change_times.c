@@ -33,12 +33,9 @@ Timestamp storage_relation_changed(const Storage *storage, RelationId relation)
 
 void change_times_note(ChangeTimes *times, const WriteSet *set, Timestamp ts)
 {
-    for (uint32_t i = 0; i < set->map.buckets_count; i++) {
-        const DeltaRelation *at = atomic_load_explicit(&set->map.buckets[i], memory_order_relaxed);
-        for (; at; at = at->next) {
-            if (atomic_load_explicit(&at->keys_count, memory_order_relaxed))
-                note_change(times, at->id, ts);
-        }
+    for (const DeltaRelation *at = delta_map_all(&set->map); at; at = at->next) {
+        if (atomic_load_explicit(&at->keys_count, memory_order_relaxed))
+            note_change(times, at->id, ts);
     }
     for (const TableLoad *load = set->loads; load; load = load_next(load)) {
         if (load_table(load))

@@ -201,7 +201,7 @@ static Status take_back(Ctx *ctx, Storage *storage, const RosTable *table)
     storage_replace_table(storage, table->relation, kept);
     /* Before a new commit can be as old as the lost one. */
     if (!storage->options.read_only)
-        TRY(storage_save_tables(ctx, storage, NULL));
+        TRY(storage_save_tables(ctx, storage, &(MetaBatch){.scope = scope}));
 done:
     scope_close(scope);
     return st;

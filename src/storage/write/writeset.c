@@ -20,7 +20,7 @@ WriteSet *writeset_new(void)
 {
     WriteSet *set = mem_alloc_zero(sizeof *set);
 
-    set->map = (DeltaMap){set->buckets, WRITESET_BUCKETS};
+    set->map = (DeltaMap){.buckets = set->buckets, .buckets_count = WRITESET_BUCKETS};
     set->next_number = 1;
     delta_arena_init(&set->rows, FIRST_BLOCK_BYTES, true, NULL);
     delta_arena_init(&set->nodes, FIRST_BLOCK_BYTES, false, NULL);
@@ -44,8 +44,7 @@ void writeset_clear(WriteSet *set)
     writeset_drop_loads(set, 0, 0);
     delta_arena_reset(&set->rows);
     delta_arena_reset(&set->nodes);
-    for (uint32_t i = 0; i < WRITESET_BUCKETS; i++)
-        atomic_store_explicit(&set->buckets[i], NULL, memory_order_relaxed);
+    delta_map_clear(&set->map);
     if (set->runs_cap > RUN_WRITES_MAX) {
         mem_free(set->runs);
         set->runs = NULL;

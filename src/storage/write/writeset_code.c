@@ -103,13 +103,9 @@ uint64_t writeset_encoded_bytes(const WriteSet *set)
 {
     uint64_t bytes = set->encoded_bytes;
 
-    for (uint32_t i = 0; i < WRITESET_BUCKETS; i++) {
-        const DeltaRelation *relation =
-            atomic_load_explicit(&set->buckets[i], memory_order_relaxed);
-        for (; relation; relation = relation->next) {
-            if (atomic_load_explicit(&relation->keys_count, memory_order_relaxed))
-                bytes += varint_bytes((uint64_t)relation->id << 2);
-        }
+    for (const DeltaRelation *at = delta_map_all(&set->map); at; at = at->next) {
+        if (atomic_load_explicit(&at->keys_count, memory_order_relaxed))
+            bytes += varint_bytes((uint64_t)at->id << 2);
     }
     return bytes;
 }
