@@ -40,6 +40,19 @@ def test_a_counter_does_not_rewrite_the_value(program):
         expect(c.rows("SELECT n, md5(body) FROM t") == [["18", hashlib.md5(body).hexdigest()]], "wrong row")
 
 
+def test_vacuum_returns_the_space_of_deleted_values(program):
+    with Server(program, "--autovacuum", "off") as server, Client(server) as c:
+        c.rows("CREATE TABLE t (id int PRIMARY KEY, body bytea)")
+        for key in range(12):
+            c.rows(f"INSERT INTO t VALUES ({key}, '\\x{random.randbytes(VALUE_BYTES).hex()}')")
+        c.rows("CHECKPOINT")
+        for kept in 9, 0:
+            c.rows(f"DELETE FROM t WHERE id >= {kept}")
+            c.rows("VACUUM t")
+            stored = int(c.value("SELECT row_store_bytes FROM dbaspot.storage"))
+            expect(stored // VALUE_BYTES == kept, f"{stored} bytes for {kept} values")
+
+
 def change(c, rng, model):
     key, kind = rng.randrange(6), rng.randrange(6)
     word, times = str(rng.randrange(10, 13)), rng.choice([1, 3000, 20000])
