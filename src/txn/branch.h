@@ -56,7 +56,8 @@ Status txn_branch_load(Ctx *ctx, Txn *txn, LoadTarget target);
 Status txn_branch_take_load(Ctx *ctx, Txn *txn, ByteReader *image, Str borrowed);
 
 /* prepared.c: a validated branch with its locks and writes, as bytes and back. */
-Status txn_branch_encode(Ctx *ctx, const Txn *txn, StrBuf *out);
+struct ImageSink;
+Status txn_branch_encode(Ctx *ctx, const Txn *txn, const struct ImageSink *out);
 Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out);
 
 /* REQUIRES: it is not waiting for a lock. */

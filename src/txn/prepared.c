@@ -52,20 +52,23 @@ static_assert(sizeof(LockImage) == 12, "the row's layout");
 
 /* --- the row --------------------------------------------------------------------------------- */
 
-static void append_writes(StrBuf *row, const WriteSet *writes)
+static Status append_writes(Ctx *ctx, const ImageSink *out, const WriteSet *writes)
 {
+    Status st = OK;
     Scope *scope = scope_open(NULL, "prepared writes");
     WriteEncoder *encoder = writeset_encoder_new(scope, writes);
-    uint64_t left = writeset_encoded_bytes(writes);
-    char *to = strbuf_reserve(row, left);
-    size_t count;
 
-    while (left && (count = writeset_encode(encoder, to, left)) > 0) {
-        row->len += count;
-        to += count;
+    for (uint64_t left = writeset_encoded_bytes(writes); left && st == OK;) {
+        size_t room = MIN(left, (uint64_t)IMAGE_PIECE_BYTES);
+        size_t count = writeset_encode(encoder, strbuf_reserve(out->bytes, room), room);
+
+        ASSERT(count > 0);
+        out->bytes->len += count;
         left -= count;
+        st = image_sink_drain(ctx, out);
     }
     scope_close(scope);
+    return st;
 }
 
 /* With the counters of hidden row ids, since no scan shows those that the branches have used. */
@@ -98,9 +101,10 @@ static bool take_branches(TxnManager *manager, Str *row, HeldBranches *out)
     return !reader.bad;
 }
 
-static void make_row(StrBuf *row, const Txn *txn, const PreparedInfo *info,
-                     const HeldBranches *branches)
+static Status make_row(Ctx *ctx, const ImageSink *out, const Txn *txn, const PreparedInfo *info,
+                       const HeldBranches *branches)
 {
+    StrBuf *row = out->bytes;
     RowHeader header = {.format = branches->key.len ? FORMAT_WITH_BRANCHES : FORMAT,
                         .owner = info->owner,
                         .database = info->database,
@@ -127,8 +131,7 @@ static void make_row(StrBuf *row, const Txn *txn, const PreparedInfo *info,
     strbuf_append_char(row, txn->serial != NULL);
     if (txn->serial)
         serial_write(txn->serial, row);
-    if (txn->writes)
-        append_writes(row, txn->writes);
+    return txn->writes ? append_writes(ctx, out, txn->writes) : OK;
 }
 
 static Status malformed(Ctx *ctx, Str name)
@@ -360,7 +363,7 @@ Status txn_prepare(Ctx *ctx, Txn *txn, const PreparedInfo *info, Timestamp *dura
     ASSERT(txn->late_count == 0 || !txn_has_written(txn)); /* TXN-6 */
     if (txn->remote.txn)
         TRY(txn->manager->remote.ops->hold(ctx, txn->remote.txn, &branches));
-    make_row(&row, txn, info, &branches);
+    TRY(make_row(ctx, &(ImageSink){.bytes = &row}, txn, info, &branches));
     TRY(store(ctx, txn->manager, info, &row, &branches, durable_ts));
     Scope *scope = scope_open(NULL, "held branches"); /* their bytes are the RemoteTxn's */
     branches = (HeldBranches){str_copy(scope, branches.key), str_copy(scope, branches.sets)};
@@ -526,20 +529,16 @@ void txn_forget_prepared(TxnManager *manager)
 
 /* --- branches of distributed transactions ---------------------------------------------------- */
 
-Status txn_branch_encode(Ctx *ctx, const Txn *txn, StrBuf *out)
+Status txn_branch_encode(Ctx *ctx, const Txn *txn, const ImageSink *out)
 {
     Status st = OK;
-    uint64_t bytes = 0;
 
     if (writeset_first_load(txn->writes)) {
-        bytes_put_u32(out, FORMAT_WITH_LOADS);
-        bytes_put_u64(out, bytes);
-        size_t start = out->len;
-        st = load_image_encode(ctx, txn->writes, out);
-        bytes = out->len - start;
-        memcpy(out->ptr + start - sizeof bytes, &bytes, sizeof bytes);
+        bytes_put_u32(out->bytes, FORMAT_WITH_LOADS);
+        TRY(load_image_encode(ctx, txn->writes, out));
     }
-    make_row(out, txn, &(PreparedInfo){0}, &(HeldBranches){0});
+    TRY(make_row(ctx, out, txn, &(PreparedInfo){0}, &(HeldBranches){0}));
+done:
     return st;
 }
 

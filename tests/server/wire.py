@@ -18,6 +18,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 
@@ -170,6 +171,30 @@ class Server:
             if kind is not None:
                 sys.stderr.write(self.text()[-20000:])
             self.clean()
+
+
+class AnonymousPeak:
+    """Samples a process's anonymous memory during a `with` block. Unlike VmHWM, it leaves out mapped temporary files."""
+
+    def __init__(self, process):
+        self.megabytes = 0
+        self._path = f"/proc/{process.pid}/status"
+        self._ended = threading.Event()
+        self._thread = threading.Thread(target=self._sample)
+
+    def _sample(self):
+        while not self._ended.wait(0.01):
+            with open(self._path, encoding="ascii") as status:
+                kib = [int(line.split()[1]) for line in status if line.startswith("RssAnon:")]
+            self.megabytes = max(self.megabytes, sum(kib) >> 10)
+
+    def __enter__(self):
+        self._thread.start()
+        return self
+
+    def __exit__(self, kind, value, trace):
+        self._ended.set()
+        self._thread.join()
 
 
 class Message:

@@ -35,5 +35,17 @@ def test_eight_sets_stay_within_the_limit(program):
         expect(peak_mb <= 1.1 * LIMIT_MB + program_mb, "too much memory")
 
 
+def test_a_large_commit_is_not_copied_into_memory(program):
+    limit_mb, rows = 64, 100000  # 200 MB
+    with ShardedCluster(program, size=0, flags=(*STEADY, "--memory-limit", f"{limit_mb}MB", "--threads", "2")) as cluster:
+        node = cluster.add()
+        node.rows("CREATE TABLE t (k int PRIMARY KEY, v text) WITH (shards = 1, tier = rows)")
+        with wire.AnonymousPeak(node.process) as peak:
+            node.rows(f"INSERT INTO t SELECT g, repeat('x', 2000) FROM generate_series(1, {rows}) g")
+        print(f"{peak.megabytes} MB at the peak")
+        expect_equal(node.rows("SELECT count(*) FROM t"), [[str(rows)]])
+        expect(peak.megabytes <= 2.5 * limit_mb, "too much memory")
+
+
 if __name__ == "__main__":
     wire.main()

@@ -5,6 +5,7 @@
 // are one commit (SHARD-4). The resolver thread finishes those that their coordinator has left.
 #include "node/piece.h"
 #include "shard/set/participant.h"
+#include "storage/write/load_image.h"
 
 #define FORMAT               1u
 #define ROW_BYTES            ((size_t)200 << 10)
@@ -60,36 +61,67 @@ static Status await_rows(Ctx *ctx, Participant *self, Timestamp ts)
     return storage_leader_changed(ctx);
 }
 
+/* Logs a transaction's image while it is being made, so that it is never whole in memory. */
+typedef struct ImageLog {
+    Participant *participant;
+    Prepare *prepare;
+    WriteSet *set;
+    StrBuf unlogged, row;
+    Timestamp ts; /* of the last row */
+} ImageLog;
+
 /* A row is the format, whether it is the last one, and a part of the transaction's image. */
+static Status log_row(Ctx *ctx, ImageLog *log, Str part, bool is_last)
+{
+    Status st = OK;
+    Prepare *prepare = log->prepare;
+    RowKey key;
+
+    strbuf_clear(&log->row);
+    bytes_put_u8(&log->row, FORMAT);
+    bytes_put_u8(&log->row, is_last);
+    strbuf_append_str(&log->row, part);
+    TRY(writeset_put(ctx, log->set, RELATION_SHARD_PREPARES,
+                     row_key(prepare, prepare->rows_count++, &key), strbuf_str(&log->row),
+                     TIMESTAMP_MAX));
+    TRY(participant_write(ctx, log->participant, log->set, NULL, &log->ts));
+    if (prepare->rows_count % UNCONFIRMED_ROWS_MAX == 0)
+        TRY(await_rows(ctx, log->participant, log->ts));
+done:
+    return st;
+}
+
+/* Leaves up to one row's worth, which may turn out to be the last. */
+static Status log_full_rows(Ctx *ctx, void *arg)
+{
+    Status st = OK;
+    ImageLog *log = arg;
+    ByteReader reader = {.rest = strbuf_str(&log->unlogged)};
+
+    while (st == OK && reader.rest.len > ROW_BYTES)
+        st = log_row(ctx, log, bytes_take(&reader, ROW_BYTES), false);
+    memmove(log->unlogged.ptr, reader.rest.ptr, reader.rest.len);
+    log->unlogged.len = reader.rest.len;
+    return st;
+}
+
 static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp *ts)
 {
     Status st = OK;
-    WriteSet *set = writeset_new();
-    StrBuf image = {0}, row = {0};
-    RowKey key;
+    ImageLog log = {.participant = self, .prepare = prepare, .set = writeset_new()};
 
     if (!watch_is_active(self)) /* a load would make the move start again */
         TRY(txn_branch_load(ctx, prepare->txn,
                             (LoadTarget){piece_describe_own, unlocked_is_settled, self}));
-    TRY(txn_branch_encode(ctx, prepare->txn, &image));
-    for (ByteReader unlogged = {.rest = strbuf_str(&image)}; unlogged.rest.len;) {
-        Str part = bytes_take(&unlogged, MIN(unlogged.rest.len, ROW_BYTES));
-        strbuf_clear(&row);
-        bytes_put_u8(&row, FORMAT);
-        bytes_put_u8(&row, unlogged.rest.len == 0);
-        strbuf_append_str(&row, part);
-        TRY(writeset_put(ctx, set, RELATION_SHARD_PREPARES,
-                         row_key(prepare, prepare->rows_count++, &key), strbuf_str(&row),
-                         TIMESTAMP_MAX));
-        TRY(participant_write(ctx, self, set, NULL, ts));
-        if (prepare->rows_count % UNCONFIRMED_ROWS_MAX == 0)
-            TRY(await_rows(ctx, self, *ts));
-    }
+    TRY(txn_branch_encode(ctx, prepare->txn, &(ImageSink){&log.unlogged, log_full_rows, &log}));
+    TRY(log_full_rows(ctx, &log));
+    TRY(log_row(ctx, &log, strbuf_str(&log.unlogged), true));
     TRY(delete_rows(ctx, prepare, txn_branch_writes(prepare->txn)));
+    *ts = log.ts;
 done:
-    writeset_free(set);
-    strbuf_free(&image);
-    strbuf_free(&row);
+    writeset_free(log.set);
+    strbuf_free(&log.unlogged);
+    strbuf_free(&log.row);
     return st;
 }
 
@@ -118,8 +150,38 @@ Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timesta
 
 typedef struct Restoring {
     Participant *participant;
-    StrBuf image;
+    char *image; /* from the pool, so a large one lies in a temporary file */
+    size_t image_bytes, image_cap;
+    MemoryHome home;
 } Restoring;
+
+static void free_image(const Restoring *self)
+{
+    if (self->image)
+        memory_pool_free(self->image, self->image_cap, self->home);
+}
+
+static Status append_to_image(Ctx *ctx, Restoring *self, Str part)
+{
+    if (!self->image || part.len > self->image_cap - self->image_bytes) {
+        size_t cap = MAX(2 * (self->image_bytes + part.len), ROW_BYTES);
+        MemoryHome home;
+        char *grown = memory_pool_alloc(storage_pool(self->participant->node->storage),
+                                        alignof(max_align_t), cap, self->image_cap, NULL, &home);
+
+        if (!grown)
+            return memory_pool_raise(ctx, memory_pool_refusal());
+        if (self->image)
+            memcpy(grown, self->image, self->image_bytes);
+        free_image(self);
+        self->image = grown;
+        self->image_cap = cap;
+        self->home = home;
+    }
+    memcpy(self->image + self->image_bytes, part.ptr, part.len);
+    self->image_bytes += part.len;
+    return OK;
+}
 
 static Status restore_row(Ctx *ctx, void *arg, Str key, Str row)
 {
@@ -137,15 +199,15 @@ static Status restore_row(Ctx *ctx, void *arg, Str key, Str row)
         prepare = prepare_new(name, NULL);
         order_add(order, &prepare->entry, true);
         prepare->entry.outcome = OUTCOME_ABORTED; /* unless its last row follows */
-        strbuf_clear(&restoring->image);
+        restoring->image_bytes = 0;
     }
     bool is_last = bytes_take_u8(&reader);
     prepare->rows_count++;
-    strbuf_append_str(&restoring->image, reader.rest);
+    TRY(append_to_image(ctx, restoring, reader.rest));
     if (!is_last)
         goto done;
-    TRY(txn_branch_decode(ctx, restoring->participant->node->txns, strbuf_str(&restoring->image),
-                          &txn));
+    TRY(txn_branch_decode(ctx, restoring->participant->node->txns,
+                          str_make(restoring->image, restoring->image_bytes), &txn));
     prepare->txn = txn;
     prepare->entry.outcome = OUTCOME_OPEN;
     TRY(delete_rows(ctx, prepare, txn_branch_writes(txn)));
@@ -160,7 +222,7 @@ Status prepares_restore(Ctx *ctx, Participant *self)
         rows_each(ctx, self->node->storage, &(KeyPlace){.relation = RELATION_SHARD_PREPARES},
                   restore_row, &restoring);
 
-    strbuf_free(&restoring.image);
+    free_image(&restoring);
     return st;
 }
 

@@ -9,32 +9,44 @@
 #include "storage/write/gap.h"
 #include "storage/write/load.h"
 
-static Status put_file(Ctx *ctx, Scope *scope, const RosFile *loaded, StrBuf *out)
+static Status put_file(Ctx *ctx, Scope *scope, const RosFile *loaded, const ImageSink *out)
 {
     Status st = OK;
     File *file = NULL;
 
-    TRY(ctx_check_cancel(ctx));
     TRY(file_open(ctx, loaded->store->files,
                   ros_file_path(scope, loaded->store, loaded->relation, loaded->id), FILE_READ,
                   &file));
-    TRY(file_read(ctx, file, strbuf_reserve(out, loaded->bytes), loaded->bytes, 0));
-    out->len += loaded->bytes;
+    for (uint64_t at = 0; at < loaded->bytes; at += IMAGE_PIECE_BYTES) {
+        size_t count = MIN(loaded->bytes - at, (uint64_t)IMAGE_PIECE_BYTES);
+
+        TRY(ctx_check_cancel(ctx));
+        TRY(file_read(ctx, file, strbuf_reserve(out->bytes, count), count, at));
+        out->bytes->len += count;
+        TRY(image_sink_drain(ctx, out));
+    }
 done:
     file_close(file);
     return st;
 }
 
-static Status put_table(Ctx *ctx, const RosTable *table, bool is_lent, StrBuf *out)
+/* What precedes the contents of the table's files. */
+static void put_header(const RosTable *table, StrBuf *out)
 {
-    Status st = OK;
-    Scope *scope = scope_open(NULL, "image of a load");
-    StrBuf encoded;
+    StrBuf encoded = {0};
 
-    strbuf_init_in(&encoded, scope);
     ros_table_encode(&encoded, table);
     bytes_put_u32(out, table->relation);
     bytes_put_str(out, strbuf_str(&encoded));
+    strbuf_free(&encoded);
+}
+
+static Status put_table(Ctx *ctx, const RosTable *table, bool is_lent, const ImageSink *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "image of a load");
+
+    put_header(table, out->bytes);
     for (uint32_t i = 0; i < table->segments_count; i++) {
         if (table->segments[i].file && !is_lent)
             TRY(put_file(ctx, scope, table->segments[i].file, out));
@@ -44,17 +56,37 @@ done:
     return st;
 }
 
-Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out)
+static uint64_t image_bytes(const WriteSet *set)
+{
+    uint64_t bytes = sizeof(RelationId); /* the end of the list */
+    StrBuf headers = {0};
+
+    for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
+        const RosTable *table = load_table(load);
+
+        if (!table)
+            continue;
+        put_header(table, &headers);
+        for (uint32_t i = 0; i < table->segments_count; i++)
+            bytes += table->segments[i].file ? table->segments[i].file->bytes : 0;
+    }
+    bytes += headers.len;
+    strbuf_free(&headers);
+    return bytes;
+}
+
+Status load_image_encode(Ctx *ctx, const WriteSet *set, const ImageSink *out)
 {
     Status st = OK;
 
     if (loads_are_borrowed(set))
         FAIL(ctx, E_SERIALIZATION_FAILURE, "a commit of borrowed files has come too late");
+    bytes_put_u64(out->bytes, image_bytes(set));
     for (const TableLoad *load = writeset_first_load(set); load; load = load_next(load)) {
         if (load_table(load))
             TRY(put_table(ctx, load_table(load), false, out));
     }
-    bytes_put_u32(out, 0);
+    bytes_put_u32(out->bytes, 0);
 done:
     return st;
 }
@@ -69,7 +101,7 @@ Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, bool is_
                           {.low = file->groups[0].first_key, .since = 1, .file = file},
                           {.low = strbuf_str(&end)}};
     RosTable *table = ros_table_new(relation, segments, ARRAY_COUNT(segments));
-    Status st = put_table(ctx, table, is_lent, out);
+    Status st = put_table(ctx, table, is_lent, &(ImageSink){.bytes = out});
     bytes_put_u32(out, 0);
     ros_table_unref(table);
     strbuf_free(&end);

@@ -10,7 +10,23 @@
 #include "storage/storage.h"
 #include "storage/write/writeset.h"
 
-Status load_image_encode(Ctx *ctx, const WriteSet *set, StrBuf *out);
+/* Receives an image that may be larger than memory. Its writer appends to `bytes`, and calls
+   `drain` after every IMAGE_PIECE_BYTES or so. */
+typedef struct ImageSink {
+    StrBuf *bytes;
+    Status (*drain)(Ctx *ctx, void *arg); /* may take bytes away; NULL: they all stay */
+    void *arg;
+} ImageSink;
+
+#define IMAGE_PIECE_BYTES ((size_t)256 << 10)
+
+static inline Status image_sink_drain(Ctx *ctx, const ImageSink *sink)
+{
+    return sink->drain && sink->bytes->len >= IMAGE_PIECE_BYTES ? sink->drain(ctx, sink->arg) : OK;
+}
+
+/* The image's length (u64), then the image. */
+Status load_image_encode(Ctx *ctx, const WriteSet *set, const ImageSink *out);
 /* The image of a load of just this file into `relation`. That of a lent file lacks its contents. */
 Status load_image_of_file(Ctx *ctx, RosFile *file, RelationId relation, bool is_lent, StrBuf *out);
 /* Writes the files into this storage, and adds the loads to the set, which has its other writes.
