@@ -16,6 +16,8 @@
 #define BUFFERS_SHARE         8
 #define RESIDENT_SHARE        16
 #define GENERATION_SHARE      16
+/* A row group: a scan of a sharded table holds one of each shard. */
+#define GROUP_SHARE           32
 #define KEPT_SHARE            64
 #define LOG_SHARE             64
 /* An empty storage counts as one with this part of the limit in data. */
@@ -23,6 +25,8 @@
 /* The threads, Raft log and other buffers of each further storage of a budget. */
 #define MEMBER_BYTES          ((size_t)4 << 20)
 #define GENERATION_BYTES_MIN  ((size_t)256 << 10)
+#define GROUP_BYTES_MIN       ((size_t)4 << 20)
+#define GROUP_BYTES_MAX       ((size_t)64 << 20)
 /* Of its room a cache keeps this much, whatever else takes memory. */
 #define ROOM_SHARE_MIN        8
 /* Generations that may wait to be flushed, if the limit allows it. */
@@ -185,6 +189,7 @@ void storage_share_memory(Storage *storage)
     memory_keep_blocks(storage->kept_blocks);
     set_data_bytes(storage, limit / EMPTY_SHARE);
     limit_writes(storage);
+    storage->ros.group_bytes_max = MIN(MAX(limit / GROUP_SHARE, GROUP_BYTES_MIN), GROUP_BYTES_MAX);
     storage->pool.bytes_max = limit / POOL_SHARE;
     storage->pool.use = &budget->use;
     if (!storage->dir || set->read_only)

@@ -18,6 +18,7 @@ typedef struct RosStore {
     Files *files;
     char *dir;
     ColumnCache *cache;
+    uint64_t group_bytes_max; /* a row group ends once its values take more memory */
     _Atomic uint64_t next_id;
     _Atomic uint64_t gathers_count; /* of news */
 } RosStore;

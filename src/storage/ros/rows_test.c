@@ -116,7 +116,10 @@ static int set_up(void **state)
     snprintf(dir, sizeof dir, "%s/dbaspot-rows-XXXXXX", parent ? parent : "/tmp");
     ctx_init(&ctx);
     assert_non_null(mkdtemp(dir));
-    store = (RosStore){.files = files_os(), .dir = dir, .cache = column_cache_new(0)};
+    store = (RosStore){.files = files_os(),
+                       .dir = dir,
+                       .cache = column_cache_new(0),
+                       .group_bytes_max = UINT64_MAX};
     check(ros_writer_open(&ctx, scope, &spec, &writer));
     for (uint32_t row = 0; row < ROWS; row += AT_ONCE) {
         make_batch(scope, row, &batch);

@@ -2,16 +2,17 @@
 //
 // Writing tier 5: batches go to a Parquet writer; beside it the first key of each row group and the
 // last key of the file are kept for the manifest. A row group ends at its number of rows, or
-// earlier when its strings are large, so that a chunk stays a size that can be cached.
+// earlier when its rows are large, since writers and scans hold a whole group in memory.
 #include "storage/ros/writer.h"
 
 #include "base/array.h"
 
 #include <limits.h>
 
-#define GROUP_STRING_BYTES ((uint64_t)64 << 20)
-#define WIDE_ROW_BYTES     512
-#define WIDE_PAGE_ROWS     128
+/* Of a column in a row group, on average. Smaller chunks would cost too much metadata. */
+#define CHUNK_BYTES_MIN ((uint64_t)16 << 10)
+#define WIDE_ROW_BYTES  512
+#define WIDE_PAGE_ROWS  128
 
 struct RosWriter {
     RosWriterSpec spec;
@@ -25,7 +26,8 @@ struct RosWriter {
     ParquetWriter *parquet;
     ARRAY(RosGroup) groups;
     uint32_t rows_count;
-    uint64_t string_bytes; /* of the last group */
+    uint64_t group_bytes_max;
+    uint64_t group_bytes; /* of the last group */
     StrBuf last_key;
 };
 
@@ -77,6 +79,8 @@ Status ros_writer_open(Ctx *ctx UNUSED, Scope *scope, const RosWriterSpec *spec,
 
     writer->spec = *spec;
     writer->scope = scope;
+    writer->group_bytes_max =
+        MAX(spec->store->group_bytes_max, schema->columns_count * CHUNK_BYTES_MIN);
     writer->columns = scope_new_array(scope, ParquetColumn, schema->columns_count + 1);
     writer->columns[0] = (ParquetColumn){
         .name = STR("__key"), .type = sql_type(OID_BYTEA), .field_id = INT32_MAX, .not_null = true};
@@ -112,7 +116,7 @@ static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
     writer->own = scope_open(writer->scope, "tier 5 file");
     writer->groups.count = 0;
     writer->rows_count = 0;
-    writer->string_bytes = 0;
+    writer->group_bytes = 0;
     TRY(parquet_writer_open(ctx, writer->own, writer->file, &options, &writer->parquet));
 done:
     return st;
@@ -173,18 +177,27 @@ static uint32_t choose_page_rows(const Batch *batch)
     return is_wide ? WIDE_PAGE_ROWS : PARQUET_PAGE_ROWS;
 }
 
-/* How many of the rows from `first` on still fit the group, by the bytes of their strings. */
+static uint64_t rows_bytes(const Batch *batch, uint32_t first, uint32_t rows)
+{
+    uint64_t width = 0;
+
+    for (uint32_t i = 0; i < batch->columns_count; i++)
+        width += phys_size[batch->columns[i].phys];
+    return width * rows + string_bytes(batch, first, rows);
+}
+
+/* How many of the rows from `first` on still fit the group, by their bytes. */
 static uint32_t fitting_rows(RosWriter *writer, const Batch *batch, uint32_t first, uint32_t rows)
 {
-    uint64_t all = writer->string_bytes + string_bytes(batch, first, rows);
+    uint64_t all = writer->group_bytes + rows_bytes(batch, first, rows);
 
-    if (all <= GROUP_STRING_BYTES) {
-        writer->string_bytes = all;
+    if (all <= writer->group_bytes_max) {
+        writer->group_bytes = all;
         return rows;
     }
     for (uint32_t row = 0; row < rows; row++) {
-        writer->string_bytes += string_bytes(batch, first + row, 1);
-        if (writer->string_bytes > GROUP_STRING_BYTES)
+        writer->group_bytes += rows_bytes(batch, first + row, 1);
+        if (writer->group_bytes > writer->group_bytes_max)
             return row + 1;
     }
     return rows;
@@ -202,11 +215,11 @@ static Status add_some(Ctx *ctx, RosWriter *writer, const Batch *batch, uint32_t
         TRY(begin_file(ctx, writer, choose_page_rows(batch)));
     bool fresh = writer->groups.count == 0 ||
                  array_last(&writer->groups).rows_count == writer->spec.group_rows ||
-                 writer->string_bytes > GROUP_STRING_BYTES;
+                 writer->group_bytes > writer->group_bytes_max;
     if (fresh) {
-        if (writer->string_bytes > GROUP_STRING_BYTES)
+        if (writer->group_bytes > writer->group_bytes_max)
             TRY(parquet_writer_end_group(ctx, writer->parquet));
-        writer->string_bytes = 0;
+        writer->group_bytes = 0;
         array_push(writer->scope, &writer->groups,
                    (RosGroup){.first_row = writer->rows_count,
                               .first_key = str_copy(writer->own, key_at(batch, first))});

@@ -9,8 +9,10 @@
 
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/system_clock.h>
+#include <rocksdb/table.h>
 
 #include <algorithm>
 #include <atomic>
@@ -35,9 +37,14 @@ struct rocksdb_options_t {
     rocksdb::Options rep;
 };
 
+/* Likewise. */
+struct rocksdb_block_based_table_options_t {
+    rocksdb::BlockBasedTableOptions rep;
+};
+
 namespace {
 
-enum { MESSAGE_BYTES_MAX = 4000, VERIFY_READ_BYTES = 256 << 10 };
+enum { MESSAGE_BYTES_MAX = 4000, VERIFY_READ_BYTES = 256 << 10, BLOCK_KEYS_MIN = 32 };
 
 using rocksdb::FileOptions;
 using rocksdb::IODebugContext;
@@ -665,7 +672,52 @@ class FileSystem : public rocksdb::FileSystem {
     std::atomic<uint64_t> current_manifest_{UINT64_MAX}; /* none before the first switch */
 };
 
+/* Ends a block by its size, but not before it is many times as large as a key. */
+class BlockPolicy : public rocksdb::FlushBlockPolicy {
+  public:
+    explicit BlockPolicy(rocksdb::FlushBlockPolicy *by_size) : by_size_(by_size)
+    {
+    }
+
+    bool Update(const Slice &key, const Slice &value) override
+    {
+        bool ends = by_size_->Update(key, value) && bytes_ >= BLOCK_KEYS_MIN * last_key_bytes_;
+
+        bytes_ = (ends ? 0 : bytes_) + key.size() + value.size();
+        last_key_bytes_ = key.size();
+        return ends;
+    }
+
+  private:
+    std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+    size_t bytes_ = 0;
+    size_t last_key_bytes_ = 0; /* the index gets this key if the block ends */
+};
+
+class BlockPolicyFactory : public rocksdb::FlushBlockPolicyFactory {
+  public:
+    const char *Name() const override
+    {
+        return "dbaspot.blocks";
+    }
+
+    rocksdb::FlushBlockPolicy *NewFlushBlockPolicy(
+        const rocksdb::BlockBasedTableOptions &options,
+        const rocksdb::BlockBuilder &builder) const override
+    {
+        return new BlockPolicy(by_size_.NewFlushBlockPolicy(options, builder));
+    }
+
+  private:
+    rocksdb::FlushBlockBySizePolicyFactory by_size_;
+};
+
 } // namespace
+
+void rocks_fit_blocks_to_keys(rocksdb_block_based_table_options_t *options)
+{
+    options->rep.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
+}
 
 rocksdb_env_t *rocks_env_new(Files *files)
 {

@@ -11,6 +11,8 @@
 #include "txn/txn_int.h"
 
 #define ESCALATE_ROWS 50000
+/* About what a lock entry takes. So many bytes of a key count as another row. */
+#define ENTRY_BYTES   128
 #define SLOTS_MIN     1024u
 /* 64 MiB. With more keys than these slots hold, all keys count as locked in the modes used. */
 #define SLOTS_MAX     (1u << 23)
@@ -169,10 +171,13 @@ static void escalate(Txn *txn, BulkState *state)
     }
 }
 
-void bulk_count_lock(Txn *txn, BulkState *state)
+void bulk_count_lock(Txn *txn, BulkState *state, Str key)
 {
-    if (++state->rows_locked % ESCALATE_ROWS == 0)
-        escalate(txn, state);
+    state->rows_locked += 1 + (uint32_t)(key.len / ENTRY_BYTES);
+    if (state->rows_locked < ESCALATE_ROWS)
+        return;
+    state->rows_locked = 0;
+    escalate(txn, state);
 }
 
 /* True, with the mutex held, if the transaction's escalation may still grow. */

@@ -24,7 +24,7 @@ typedef struct Escalations {
 /* What a transaction holds of one relation. */
 typedef struct BulkState {
     RelationId relation;
-    uint32_t rows_locked;
+    uint32_t rows_locked; /* since the last attempt to escalate; a long key counts as several */
     uint32_t held_at;     /* the owner's held_count just after BULK_INTENT was taken */
     Escalation *own;      /* takes its row locks; NULL: the lock table does */
     bool is_loading;      /* a load was opened under `own` */
@@ -52,7 +52,7 @@ BulkState *bulk_enter(Txn *txn, RelationId relation);
 /* True if the transaction's escalation has taken the row lock. REQUIRES: state->own. */
 bool bulk_absorb(BulkState *state, Str key, uint8_t mode);
 /* After a row lock from the lock table; may escalate. */
-void bulk_count_lock(Txn *txn, BulkState *state);
+void bulk_count_lock(Txn *txn, BulkState *state, Str key);
 /* True if another transaction's escalation conflicts with the row lock. It ends when *out can be
    locked in mode BULK_INTENT. */
 bool bulk_find_blocker(Txn *txn, BulkState *state, Str key, uint8_t mode, LockTag *out);

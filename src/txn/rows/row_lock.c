@@ -42,7 +42,7 @@ Status txn_try_key(Ctx *ctx, Txn *txn, const KeyPlace *at, uint8_t mode, bool *i
         return txn_lock_delegated(ctx, txn, &tag, mode);
     *is_granted = lock_acquire(txn->manager->locks, &txn->owner, &tag, mode, false) == LOCK_GRANTED;
     if (*is_granted)
-        bulk_count_lock(txn, state);
+        bulk_count_lock(txn, state, at->key);
 done:
     return st;
 }
