@@ -93,6 +93,7 @@ Status session_txn_ensure(Session *session)
         catalog_open(session->node->catalogs, session->txn_scope, session->database, session->txn);
     catalog_set_session(session->catalog, &session->info);
     catalog_set_temp(session->catalog, session->temp);
+    catalog_forget_at_commit(session->catalog);
     catalog_begin_statement(session->catalog);
     session->deferred = deferred_keys_new(session->txn_scope);
     session->overlays = kept_overlays_new(session->txn_scope);
