@@ -144,12 +144,13 @@ static CacheEntry *evict_locked(ColumnCache *cache)
 {
     CacheEntry *evicted = NULL;
     uint64_t looks = cache->chunks * (CREDIT_MAX + 2);
+    size_t new_bytes_max = cache->bytes_max / NEW_SHARE;
     bool used;
 
     for (; bytes_locked(cache) > cache->bytes_max && looks > 0; looks--) {
         Ring *ring = &cache->rings[0];
 
-        if (!ring->hand || (ring->bytes <= cache->bytes_max / NEW_SHARE && cache->rings[1].hand))
+        if (!ring->hand || (ring->bytes <= new_bytes_max && cache->rings[1].hand))
             ring = &cache->rings[1];
         CacheEntry *entry = ring->hand;
         ring->hand = entry->next;
@@ -161,6 +162,9 @@ static CacheEntry *evict_locked(ColumnCache *cache)
             unlink_locked(cache, entry);
             entry->proven = true;
             link_locked(cache, entry);
+        } else if (!entry->proven) {
+            /* It is pinned, and must not keep the hand from the large ring. */
+            new_bytes_max += entry->bytes;
         }
     }
     return evicted;

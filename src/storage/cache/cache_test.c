@@ -219,6 +219,28 @@ static void what_is_used_again_outlives_a_scan(void **state)
     column_cache_free(cache);
 }
 
+static void pinned_new_chunks_do_not_stop_eviction(void **state)
+{
+    size_t bytes_max = 10 * CHUNK_ROWS * sizeof(int64_t);
+    ColumnCache *cache = column_cache_new(bytes_max);
+    CacheSlot slots[SLOTS] = {0};
+    Loader loader = {0};
+    ColumnCacheStats stats;
+
+    (void)state;
+    const Chunk *first = pin(cache, slots, &loader, 0), *second = pin(cache, slots, &loader, 1);
+    for (uint32_t i = 2; i < SLOTS; i++) {
+        column_cache_unpin(pin(cache, slots, &loader, i));
+        column_cache_unpin(pin(cache, slots, &loader, i));
+    }
+    column_cache_stats(cache, &stats);
+    assert_true(stats.bytes <= bytes_max);
+    column_cache_unpin(first);
+    column_cache_unpin(second);
+    column_cache_forget(cache, slots, SLOTS);
+    column_cache_free(cache);
+}
+
 static void only_what_nobody_reads_is_dropped(void **state)
 {
     ColumnCache *cache = column_cache_new(10 * CHUNK_ROWS * sizeof(int64_t));
@@ -338,6 +360,7 @@ int main(void)
         cmocka_unit_test(chunks_give_back_what_they_were_made_from),
         cmocka_unit_test(integers_of_a_small_range_are_small),
         cmocka_unit_test(what_is_used_again_outlives_a_scan),
+        cmocka_unit_test(pinned_new_chunks_do_not_stop_eviction),
         cmocka_unit_test(only_what_nobody_reads_is_dropped),
         cmocka_unit_test(what_is_read_outlives_its_slot_and_the_cache),
         cmocka_unit_test(a_failed_load_leaves_nothing),
