@@ -13,6 +13,7 @@
 #include "node/index_check.h"
 #include "node/piece.h"
 #include "session/own_session.h"
+#include "storage/export/role.h"
 #include "storage/verify.h"
 
 typedef struct Check {
@@ -151,6 +152,9 @@ Status node_check(Ctx *ctx, const NodeOptions *options, const StorageReport *rep
     Check check = {.scope = scope_open(NULL, "check"), .report = report, .counts = out};
 
     *out = (CheckCounts){0};
+    if (options->dir && role_read(ctx, check.scope, options->dir, &(DirectoryRole){0}) != OK)
+        count_problem(&check, &ctx->error);
+    error_clear(ctx);
     reading.read_only = true;
     st = node_open(ctx, &reading, &check.node);
     if (st == E_DATA_CORRUPTED) {
