@@ -98,46 +98,6 @@ Status archive_find_history(Ctx *ctx, const Archive *archive, uint64_t id, Times
                        archive->repository->store->location);
 }
 
-/* The time up to which a timeline was itself written, as far as `at_ts`; 0: it has no log there. */
-static Timestamp last_written(const Archive *archive, uint64_t id, Timestamp at_ts)
-{
-    Timestamp ts = 0;
-
-    for (uint32_t i = 0; i < archive->segments.count; i++) {
-        const ArchiveSegment *segment = &archive->segments.data[i];
-
-        if (segment->timeline == id && segment->through_ts <= at_ts)
-            ts = MAX(ts, segment->through_ts);
-    }
-    return ts;
-}
-
-Status archive_check_rivals(Ctx *ctx, const Archive *archive, const TimelineHistory *chosen,
-                            Timestamp at_ts)
-{
-    const Timeline *own = timeline_current(chosen);
-    Timestamp own_ts = MAX(own->created_ts, last_written(archive, own->id, at_ts));
-
-    for (uint32_t i = 0; i < archive->histories.count; i++) {
-        uint64_t id = timeline_current(&archive->histories.data[i])->id;
-        Timestamp ts = last_written(archive, id, at_ts);
-
-        if (ts <= own_ts)
-            continue;
-        error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, /* BACKUP-7 */
-                    "two servers have written to \"%s\" at the same time",
-                    archive->repository->store->location);
-        error_detail(ctx,
-                     "Timeline %016" PRIx64 " began later, at %s, but timeline %016" PRIx64
-                     " has a newer commit, at %s.",
-                     own->id, commit_time_text(own->created_ts).text, id,
-                     commit_time_text(ts).text);
-        error_hint(ctx, "Choose one with --timeline.");
-        return E_NOT_IN_PREREQUISITE_STATE;
-    }
-    return OK;
-}
-
 Timestamp archive_segment_end(const TimelineHistory *history, const ArchiveSegment *segment)
 {
     Timestamp limit = timeline_limit(history, segment->timeline);

@@ -21,9 +21,6 @@ Status archive_list_present(Ctx *ctx, Repository *repository, Archive *out);
 /* The history with this id; with id 0, the newest one that existed at `at_ts`. */
 Status archive_find_history(Ctx *ctx, const Archive *archive, uint64_t id, Timestamp at_ts,
                             const TimelineHistory **out);
-/* Fails if another timeline has a later commit than the chosen one, up to `at_ts`. */
-Status archive_check_rivals(Ctx *ctx, const Archive *archive, const TimelineHistory *chosen,
-                            Timestamp at_ts);
 /* Where the part of a segment that belongs to the history ends; 0: no part does. */
 Timestamp archive_segment_end(const TimelineHistory *history, const ArchiveSegment *segment);
 bool archive_includes_backup(const TimelineHistory *history, const BackupManifest *manifest);

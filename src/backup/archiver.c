@@ -52,6 +52,7 @@ struct Archiver {
     uint64_t timeline;
     _Atomic bool has_seen_repository; /* the start reads it too */
     bool is_lacking;  /* the last round has left commits that this node should upload */
+    bool is_replaced; /* a newer timeline has claimed the archive */
     Timestamp end_ts; /* of the archive, as last read or written */
     int64_t checked_ns;
     Timestamp warned_ts;    /* where the last gap that was logged ends */
@@ -101,12 +102,14 @@ static Status check_lineage(Ctx *ctx, const Archiver *archiver, const TimelineHi
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
-/* BACKUP-7: the newest timeline that has archived anything owns the archive. */
+/* BACKUP-7: the newest timeline that has claimed the archive owns it. Release 0.2.0 recorded no
+   claims, and also stored the backups of trials, so there only archived log counts. */
 static Status check_successor(Ctx *ctx, Repository *repository, const Timeline *own)
 {
     Status st = OK;
     TimelineHistories histories;
     ArchiveSegment head;
+    Timestamp claimed_ts;
 
     TRY(repository_list_timelines(ctx, repository, &histories));
     for (uint32_t i = 0; i < histories.count; i++) {
@@ -115,7 +118,8 @@ static Status check_successor(Ctx *ctx, Repository *repository, const Timeline *
         if (other->created_ts <= own->created_ts)
             continue;
         TRY(repository_get_head(ctx, repository, other->id, &head));
-        if (head.through_ts == 0)
+        TRY(repository_get_claim(ctx, repository, other->id, &claimed_ts));
+        if (head.through_ts == 0 && claimed_ts == 0)
             continue;
         st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                          "another server has replaced this one in archive \"%s\"",
@@ -336,6 +340,26 @@ done:
     return st;
 }
 
+/* A server that is replaced while it runs reports that as a failure. It goes on uploading its own
+   timeline, since its clients' commits may be the ones that the operator wants. */
+static Status watch_successor(Ctx *ctx, Archiver *archiver, Repository *repository,
+                              const TimelineHistory *history)
+{
+    Status st = check_successor(ctx, repository, timeline_current(history));
+
+    if (st != OK && st != E_NOT_IN_PREREQUISITE_STATE)
+        return st;
+    archiver->is_replaced = st != OK;
+    if (!archiver->is_replaced)
+        return OK;
+    error_hint(ctx, "Stop one of the two. Until then both archive their own timelines, and a "
+                    "restore asks for --timeline.");
+    if (replication_link_fail(archiver->link, &ctx->error))
+        archiver->options.warn(archiver->options.arg, &ctx->error);
+    error_clear(ctx);
+    return OK;
+}
+
 static Status check_repository(Ctx *ctx, Archiver *archiver)
 {
     Status st = OK;
@@ -356,6 +380,8 @@ static Status check_repository(Ctx *ctx, Archiver *archiver)
     if (ids.count == 0) /* BACKUP-5 */
         TRY(backup_create_locally(ctx, repository->store->location, archiver->storage, &end_ts));
     archiver->link->lacks_backup = false;
+    if (!archiver->outer)
+        TRY(watch_successor(ctx, archiver, repository, &history));
     archiver->checked_ns = clock_mono_ns();
 done:
     return st;
@@ -499,7 +525,8 @@ static Status run_round(Ctx *ctx, Archiver *archiver)
     archiver->is_lacking = false;
     if (uploads)
         TRY(check_repository(ctx, archiver));
-    replication_link_set_state(archiver->link, uploads ? "archiving" : "following", uploads);
+    if (!uploads || !archiver->is_replaced)
+        replication_link_set_state(archiver->link, uploads ? "archiving" : "following", uploads);
 done:
     return st;
 }

@@ -11,6 +11,9 @@
 #include "node/node.h"
 #include "storage/export/attachment.h"
 
+/* Fails if the source is a detached copy and the repository holds its original. Call it before
+   anything is written there. */
+Status backup_check_destination(Ctx *ctx, Repository *repository, const BackupSource *source);
 /* Stores the chunks that the repository lacks, or with `full` all of them, then the manifest. */
 Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, bool full,
                      Meter *meter, const char **id);
@@ -64,7 +67,8 @@ typedef struct BackupCounts {
 Status backup_verify(Ctx *ctx, Repository *repository, KeyProvider keys,
                      const StorageReport *report, Meter *meter, BackupCounts *checked);
 /* Removes all but the newest `keep` backups, and the chunks and log that those do not need. The
-   newest backup that is not partial stays in any case. */
+   newest backup that is not partial stays in any case, and so does one for each other timeline that
+   has commits after those that stay. */
 Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_run,
                     BackupCounts *removed);
 

@@ -87,6 +87,36 @@ done:
     return st;
 }
 
+/* BACKUP-8. The copy's timeline is the newest, so a restore would prefer it to the original's. */
+Status backup_check_destination(Ctx *ctx, Repository *repository, const BackupSource *source)
+{
+    Status st = OK;
+    const TimelineHistory *own = &source->manifest.history;
+    TimelineHistories histories;
+
+    if (!source->is_detached)
+        return OK;
+    st = repository_check_owner(ctx, repository, own);
+    if (st == E_UNDEFINED_FILE) {
+        error_clear(ctx); /* it is new */
+        return OK;
+    }
+    TRY(st);
+    TRY(repository_list_timelines(ctx, repository, &histories));
+    for (uint32_t i = 0; i < histories.count; i++) {
+        if (timeline_current(&histories.data[i])->id == timeline_current(own)->id)
+            continue;
+        st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                         "a detached copy cannot be backed up to \"%s\", which holds its original",
+                         repository->store->location);
+        error_hint(ctx, "Choose another location. If this database replaces its original, run "
+                        "\"dbaspot attach\" first.");
+        break;
+    }
+done:
+    return st;
+}
+
 Status backup_create(Ctx *ctx, Repository *repository, BackupSource *source, bool full,
                      Meter *meter, const char **id)
 {

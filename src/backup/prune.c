@@ -6,47 +6,79 @@
 
 #include "backup/archive.h"
 #include "backup/parts.h"
+#include "backup/rivals.h"
 #include "base/map.h"
 
 typedef struct Prune {
     Repository *repository;
     bool dry_run;
     Archive archive;
-    const TimelineHistory *newest;
-    bool newest_has_backup;
+    StoreNames ids;      /* of the backups, oldest first */
+    bool *stays;         /* for each of them */
     StrMap *chunks;      /* name -> bool: a backup that stays has it */
     Timestamp oldest_ts; /* the least end of those backups */
 } Prune;
 
-/* The newest timeline, which a plain restore follows, keeps a whole backup even if it is not
- * `wanted`. */
-static Status mark_backup(Ctx *ctx, Prune *prune, const char *id, bool wanted, bool *stays)
+static Status mark_backup(Ctx *ctx, Prune *prune, uint32_t index, const BackupManifest *manifest)
 {
-    Status st = OK;
-    Scope *scope = scope_open(NULL, "manifest");
-    BackupManifest manifest;
-    bool is_partial;
-
-    TRY(repository_get_manifest(ctx, scope, prune->repository, id, &manifest));
-    TRY(parts_is_partial(ctx, prune->repository, manifest.checkpoint.end_ts, &is_partial));
-    if (!is_partial && archive_includes_backup(prune->newest, &manifest))
-        prune->newest_has_backup = true;
-    else if (!wanted)
-        goto done;
-    *stays = true;
-    prune->oldest_ts = MIN(prune->oldest_ts, manifest.checkpoint.end_ts);
-    for (uint32_t i = 0; i < manifest.chunks_count; i++) {
-        ObjectName name = repository_chunk_name(&manifest.chunks[i]);
+    prune->stays[index] = true;
+    prune->oldest_ts = MIN(prune->oldest_ts, manifest->checkpoint.end_ts);
+    for (uint32_t i = 0; i < manifest->chunks_count; i++) {
+        ObjectName name = repository_chunk_name(&manifest->chunks[i]);
         bool *used = strmap_get(prune->chunks, str_from(name.text));
 
         if (!used)
-            FAIL(ctx, E_UNDEFINED_FILE,
-                 "nothing was pruned: \"" CHUNKS_FOLDER "/%s\" of backup %s is missing", name.text,
-                 id);
+            return error_raise(ctx, E_UNDEFINED_FILE,
+                               "nothing was pruned: \"" CHUNKS_FOLDER
+                               "/%s\" of backup %s is missing",
+                               name.text, prune->ids.data[index]);
         *used = true;
+    }
+    return OK;
+}
+
+/* Marks the newest `keep` backups, and the newest whole one from which `history` can be restored.
+ */
+static Status mark_history(Ctx *ctx, Prune *prune, const TimelineHistory *history, uint32_t keep)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "manifest");
+    uint32_t count = prune->ids.count;
+    bool has_base = false;
+
+    for (uint32_t i = count; i-- > 0 && (count - i <= keep || !has_base);) {
+        BackupManifest manifest;
+        bool is_partial;
+
+        scope_reset(scope);
+        TRY(repository_get_manifest(ctx, scope, prune->repository, prune->ids.data[i], &manifest));
+        TRY(parts_is_partial(ctx, prune->repository, manifest.checkpoint.end_ts, &is_partial));
+        bool is_base = !is_partial && archive_includes_backup(history, &manifest);
+        if (is_base || count - i <= keep)
+            TRY(mark_backup(ctx, prune, i, &manifest));
+        has_base |= is_base;
     }
 done:
     scope_close(scope);
+    return st;
+}
+
+/* BACKUP-9. A plain restore follows the newest timeline. */
+static Status mark_backups(Ctx *ctx, Prune *prune, uint32_t keep)
+{
+    Status st = OK;
+    const TimelineHistory *newest;
+    Rivals rivals;
+
+    TRY(archive_find_history(ctx, &prune->archive, 0, TIMESTAMP_MAX, &newest));
+    TRY(mark_history(ctx, prune, newest, keep));
+    Timestamp kept_ts = prune->oldest_ts;
+    TRY(rivals_list(ctx, &prune->archive, newest, TIMESTAMP_MAX, &rivals));
+    for (uint32_t i = 0; i < rivals.count; i++) {
+        if (rivals.data[i].has_backup && rivals.data[i].last_ts > kept_ts)
+            TRY(mark_history(ctx, prune, rivals.data[i].history, 0));
+    }
+done:
     return st;
 }
 
@@ -109,23 +141,22 @@ Status backup_prune(Ctx *ctx, Repository *repository, uint32_t keep, bool dry_ru
                    .dry_run = dry_run,
                    .chunks = strmap_new(scope),
                    .oldest_ts = TIMESTAMP_MAX};
-    StoreNames ids, chunks = {0}, old_backups = {0}, old_chunks = {0};
+    StoreNames chunks = {0}, old_backups = {0}, old_chunks = {0};
 
     ASSERT(keep > 0);
     *removed = (BackupCounts){0};
     TRY(archive_list(ctx, repository, &prune.archive));
-    TRY(archive_find_history(ctx, &prune.archive, 0, TIMESTAMP_MAX, &prune.newest));
     TRY(store->ops->lock(ctx, store, true));
-    TRY(repository_list_backups(ctx, repository, &ids));
+    TRY(repository_list_backups(ctx, repository, &prune.ids));
+    StoreNames ids = prune.ids;
     TRY(store->ops->list(ctx, scope, store, CHUNKS_FOLDER, &chunks));
     bool *used = scope_new_array(scope, bool, chunks.count + 1);
-    bool *stays = scope_new_array(scope, bool, ids.count + 1);
+    prune.stays = scope_new_array(scope, bool, ids.count + 1);
     for (uint32_t i = 0; i < chunks.count; i++)
         strmap_put(prune.chunks, str_from(chunks.data[i]), &used[i]);
-    for (uint32_t i = ids.count; i-- > 0 && (ids.count - i <= keep || !prune.newest_has_backup);)
-        TRY(mark_backup(ctx, &prune, ids.data[i], ids.count - i <= keep, &stays[i]));
+    TRY(mark_backups(ctx, &prune, keep));
     for (uint32_t i = 0; i < ids.count; i++) {
-        if (!stays[i])
+        if (!prune.stays[i])
             array_push(scope, &old_backups, scope_printf(scope, BACKUPS_FOLDER "/%s", ids.data[i]));
     }
     for (uint32_t i = 0; i < chunks.count; i++) {

@@ -13,6 +13,7 @@
 #define LAYOUT_VERSION   1u
 #define IDENTITY_NAME    "repository"
 #define TIMELINES_FOLDER "timelines"
+#define TIMELINE_NAME    TIMELINES_FOLDER "/%016" PRIx64
 #define HEAD_NAME        "heads/%016" PRIx64
 #define HEX64            "################"
 
@@ -114,9 +115,31 @@ Status repository_check_owner(Ctx *ctx, Repository *repository, const TimelineHi
     return st;
 }
 
+/* The time follows the history, where earlier releases do not look. */
+Status repository_get_claim(Ctx *ctx, Repository *repository, uint64_t timeline, Timestamp *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "timeline");
+    ByteReader reader = {0};
+
+    *out = 0;
+    frames_begin(repository->objects, TIMELINE_NAME, timeline);
+    TRY(frames_read(ctx, repository->objects, &reader.rest));
+    (void)timeline_decode(scope, &reader);
+    if (reader.rest.len)
+        *out = bytes_take_u64(&reader);
+    if (reader.bad)
+        st = fail_format(ctx, repository);
+done:
+    scope_close(scope);
+    return st;
+}
+
 Status repository_claim(Ctx *ctx, Repository *repository, const TimelineHistory *history)
 {
     Status st = repository_check_owner(ctx, repository, history);
+    const Timeline *own = timeline_current(history);
+    Timestamp claimed_ts = 0;
     StrBuf encoded = {0};
 
     if (st == E_UNDEFINED_FILE) {
@@ -126,9 +149,17 @@ Status repository_claim(Ctx *ctx, Repository *repository, const TimelineHistory 
         st = repository_check_owner(ctx, repository, history);
     }
     TRY(st);
+    st = repository_get_claim(ctx, repository, own->id, &claimed_ts);
+    if (st == E_UNDEFINED_FILE || st == E_DATA_CORRUPTED) {
+        error_clear(ctx); /* it is written anew */
+        st = OK;
+    }
+    TRY(st);
+    if (claimed_ts)
+        goto done;
     timeline_encode(&encoded, history);
-    frames_begin(repository->objects, TIMELINES_FOLDER "/%016" PRIx64,
-                 timeline_current(history)->id);
+    bytes_put_u64(&encoded, MAX(commit_time_now(), own->created_ts));
+    frames_begin(repository->objects, TIMELINE_NAME, own->id);
     TRY(frames_write(ctx, repository->objects, strbuf_str(&encoded), FRAME_LAST));
 done:
     strbuf_free(&encoded);

@@ -45,6 +45,8 @@ Status repository_check_owner(Ctx *ctx, Repository *repository, const TimelineHi
 /* Before writing: creates the repository, or checks that it is this database's, and records the
    current timeline. */
 Status repository_claim(Ctx *ctx, Repository *repository, const TimelineHistory *history);
+/* When a timeline was first recorded. 0 if only release 0.2.0 or earlier has recorded it. */
+Status repository_get_claim(Ctx *ctx, Repository *repository, uint64_t timeline, Timestamp *out);
 
 /* The ids of complete backups, oldest first. */
 Status repository_list_backups(Ctx *ctx, Repository *repository, StoreNames *out);

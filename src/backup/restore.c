@@ -7,6 +7,7 @@
 
 #include "backup/archive.h"
 #include "backup/commit_time.h"
+#include "backup/rivals.h"
 #include "backup/staging.h"
 #include "node/node.h"
 #include "os/kms/kms.h"
@@ -109,7 +110,7 @@ static Status plan(Ctx *ctx, Restore *restore)
         TRY(archive_list(ctx, repository, &restore->archive));
         TRY(choose_backup(ctx, restore));
         if (!options->timeline && options->attachment != ATTACHMENT_KEEP)
-            TRY(archive_check_rivals(ctx, &restore->archive, restore->history, restore->target_ts));
+            TRY(rivals_check(ctx, &restore->archive, restore->history, restore->target_ts));
         TRY(choose_segments(ctx, restore));
     }
     restore->result->timeline = timeline_current(restore->history)->id;

@@ -4,6 +4,7 @@
 // chunk is usually fetched right after it is hashed. See source.h.
 #include "backup/source.h"
 #include "features/retention/retention.h"
+#include "storage/export/attachment.h"
 
 typedef struct LocalSource {
     BackupSource source; /* first */
@@ -60,6 +61,7 @@ Status backup_source_open(Ctx *ctx, Scope *scope, Storage *storage, BackupSource
     scope_defer(scope, release, local->checkpoint);
     /* Read afterwards: a timeline that began meanwhile includes the checkpoint too. */
     TRY(timeline_read(ctx, scope, storage, &manifest->history));
+    TRY(attachment_is_detached(ctx, storage, &local->source.is_detached));
     TRY(scope_alloc_data(ctx, scope, BACKUP_CHUNK_BYTES, &local->contents));
     manifest->checkpoint = *local->checkpoint;
     backup_manifest_cut(scope, manifest);

@@ -10,6 +10,7 @@
 typedef struct BackupSource BackupSource;
 struct BackupSource {
     BackupManifest manifest; /* without hashes at first */
+    bool is_detached;        /* the database is a detached copy */
     /* Sets the hash of one of its chunks. */
     Status (*hash)(Ctx *ctx, BackupSource *source, BackupChunk *chunk);
     /* Appends exactly `bytes` of a chunk, from `offset` within it. */

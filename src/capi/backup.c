@@ -30,6 +30,7 @@ static Status run(Ctx *ctx, dbaspot_conn *conn, const char *destination, Meter *
     TRY(session_check_replication(ctx, conn->session));
     TRY(repository_open(ctx, scope, destination ? destination : "", &repository));
     TRY(backup_source_open(ctx, scope, node_storage(conn->node), &source));
+    TRY(backup_check_destination(ctx, repository, source));
     TRY(backup_create(ctx, repository, source, false, meter, &id));
 done:
     scope_close(scope);

@@ -151,6 +151,77 @@ def test_a_restore_asks_which_of_two_live_timelines(site):
 
 
 @case
+def test_an_original_beside_its_replacement_is_reported(site):
+    """The replacement has the last commit, so only the time of its claim shows that both have run at once."""
+    first = site.start("a", "--archive", site.dest)
+    sql(first, "create table t as select 'shared' as word")
+    archived(first)
+    old = site.listing()["backups"][0]["timeline"]
+    site.restore("b", "--attach")
+    second = site.start("b", "--archive", site.dest)
+    archived(second)
+    wait_for(lambda: sql(first, "select kind, detail ~ 'has replaced' from dbaspot.problems") == [["archive_failing", "t"]], "a problem")
+    sql(first, "insert into t values ('a')")
+    expect(value(first, "select state from dbaspot.archive") == "failing", "the original is content")
+    first.stop()
+    sql(second, "insert into t values ('b')")
+    archived(second)
+    site.restore("c", fails="--timeline")
+    expect(site.restored("table t order by 1", "--timeline", old) == [["a"], ["shared"]], "the original's commit is lost")
+    site.backup(second)
+    site.run("backup", "prune", site.dest, "--keep", "1")
+    expect(site.restored("table t order by 1") == [["b"], ["shared"]], "pruning has not ended the question")
+
+
+@case
+def test_a_trial_that_is_attached_later_has_no_rival(site):
+    first = site.start("a", "--archive", site.dest)
+    sql(first, "create table t as select 'shared' as word")
+    archived(first)
+    site.restore("b")
+    second = site.start("b", "--archive", site.dest)
+    sql(first, "insert into t values ('a')")
+    first.stop()
+    sql(second, "select dbaspot_attach()", "insert into t values ('b')")
+    archived(second)
+    expect(site.restored("table t order by 1") == [["b"], ["shared"]], "the restore follows the wrong timeline")
+
+
+@case
+def test_a_successor_with_only_a_backup_refuses_the_original(site):
+    site.start("a", "--archive", site.dest).stop()
+    site.restore("b", "--attach")
+    site.backup(site.start("b"))
+    expect(len(list(site.dest.glob("heads/*"))) <= 1, "the successor has archived log")
+    site.refuse_start("a", fails="another server has replaced this one")
+
+
+@case
+def test_pruning_spares_a_timeline_with_newer_commits(site):
+    first = site.start("a", "--archive", site.dest)
+    sql(first, "create table t as select 'shared' as word")
+    archived(first)
+    old = site.listing()["backups"][0]["timeline"]
+    site.restore("b", "--attach")
+    site.backup(site.start("b"))
+    sql(first, "insert into t values ('a')")
+    first.stop()
+    expect("removed 0 backups" in site.run("backup", "prune", site.dest, "--keep", "1"), "a backup is gone")
+    expect(site.restored("table t order by 1", "--timeline", old) == [["a"], ["shared"]], "the original's commit is lost")
+
+
+@case
+def test_a_restore_asks_which_of_two_timelines_without_log(site):
+    first = site.start("a")
+    site.backup(first)
+    site.restore("b", "--attach")
+    site.backup(site.start("b"))
+    sql(first, "create table t ()")
+    site.backup(first)
+    site.restore("c", fails="--timeline")
+
+
+@case
 def test_a_twin_stops_archiving(site):
     """Both start from one snapshot of the volume, before either has a later commit."""
     server = site.start("a", "--archive", site.dest)

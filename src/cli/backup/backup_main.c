@@ -92,6 +92,7 @@ static Status create_once(Ctx *ctx, BackupCommand *command, bool *has_begun)
     const char *id, *missing = NULL;
 
     TRY(open_source(ctx, command, &upstream, &source, &missing));
+    TRY(backup_check_destination(ctx, command->repository, source));
     *has_begun = true;
     BackupManifest sets = {0};
     TRY(create_parts(ctx, command, upstream, source, &sets));

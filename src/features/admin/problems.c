@@ -52,11 +52,27 @@ static void add_archive_failure(Scope *scope, ReplicationLink *link, Problems *o
     mutex_lock(&link->mutex);
     if (link->state && link->is_failing)
         array_push(scope, out,
-                   (ClusterProblemRow){.kind = "archive_failing",
-                                       .message = "the server cannot archive its log",
-                                       .advice = "Make the archive reachable and writable.",
-                                       .detail = str_to_c(scope, strbuf_str(&link->error)),
-                                       .is_critical = true});
+                   (ClusterProblemRow){
+                       .kind = "archive_failing",
+                       .message = "the server cannot archive its log",
+                       .advice = "Make the archive reachable and writable. If another server has "
+                                 "replaced this one there, stop one of the two.",
+                       .detail = str_to_c(scope, strbuf_str(&link->error)),
+                       .is_critical = true});
+    mutex_unlock(&link->mutex);
+}
+
+static void add_standby_failure(Scope *scope, ReplicationLink *link, Problems *out)
+{
+    mutex_lock(&link->mutex);
+    if (link->state && link->is_failing)
+        array_push(
+            scope, out,
+            (ClusterProblemRow){.kind = "standby_failing",
+                                .message = "this standby does not receive its primary's commits",
+                                .advice = "Make the primary reachable, and name it with "
+                                          "--standby-of. If it is gone, run \"dbaspot promote\".",
+                                .detail = str_to_c(scope, strbuf_str(&link->error))});
     mutex_unlock(&link->mutex);
 }
 

@@ -284,6 +284,7 @@ static Status open_source(Ctx *ctx, Upstream *upstream, const char *command, Bac
     source->hash = hash;
     source->fetch = fetch;
     TRY(upstream_request(ctx, upstream, collect, &collector, "%s", command));
+    source->is_detached = PQparameterStatus(upstream->conn, REPLICATION_DETACHED) != NULL;
     if (!backup_manifest_decode(upstream->scope, strbuf_str(collector.out), &source->manifest))
         st = fail_response(ctx);
 done:

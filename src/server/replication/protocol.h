@@ -10,8 +10,11 @@
 #define REPLICATION_PROTOCOL "dbaspot-1"
 /* A client that is silent for this long loses its connection, and with it its checkpoint. */
 #define REPLICATION_IDLE_MS  600000
+/* A ParameterStatus that comes with a checkpoint of a detached copy. Release 0.2.0 ignores it. */
+#define REPLICATION_DETACHED "dbaspot.detached"
 
-/* DATABASE TIMELINE TS. Fails unless that state is in the server's history. */
+/* DATABASE TIMELINE TS. Fails unless that state is in the server's history. Answers with one byte
+   if the server is a standby on that same timeline, and otherwise with nothing. */
 #define COMMAND_VERIFY     "VERIFY"
 /* SLOT. Opens a checkpoint and answers with its manifest, without hashes. A SLOT other than 0
    retains the log after it, until the connection ends or KEEP makes it permanent. After a backup,

@@ -16,6 +16,7 @@
 #include "session/security/residency.h"
 #include "shard/backup/cluster_backup.h"
 #include "shard/follow/follow.h"
+#include "storage/export/attachment.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"
@@ -99,6 +100,7 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
     Status st = OK;
     ShardService *shards = server_shards(sender->conn->loop->server);
     Timestamp held_ts;
+    bool is_detached = false;
 
     if (sender->checkpoint)
         return fail_command(ctx);
@@ -112,6 +114,9 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
     TRY(shard_backup_open(ctx, sender->checkpoint, shards, sender->conn->loop->server->node,
                           sender->may_be_partial, &sender->parts));
     sender->source = sender->parts.all.data[0];
+    TRY(attachment_is_detached(ctx, sender->storage, &is_detached));
+    if (is_detached)
+        wire_parameter(&sender->conn->out, REPLICATION_DETACHED, "on");
     if (args[0] == 0)
         atomic_store(&sender->conn->loop->server->backup_s, clock_wall_us() / 1000000);
     TRY(run_part(ctx, sender, &(uint64_t){0}));
