@@ -9,6 +9,7 @@
 #include "backup/commit_time.h"
 #include "backup/parts.h"
 #include "backup/repository.h"
+#include "features/retention/retention.h"
 #include "os/clock.h"
 #include "session/monitor/observed.h"
 #include "session/node_state.h"
@@ -27,11 +28,14 @@
 /* Between two looks at the repository while nothing is committed. */
 #define CHECK_NS           INT64_C(10000000000)
 #define START_NS           INT64_C(10000000000)
-/* Of the log that a detached copy keeps, so that attaching it soon needs no new backup. */
-#define DETACHED_BYTES_MAX ((uint64_t)1 << 30)
+/* Of the log that a detached copy keeps, so that attaching it soon leaves no gap in the archive. */
+#define DETACHED_BYTES_MAX ((uint64_t)32 << 20)
 #define REPLACE_HINT                                                                               \
     "To let it take over the archive, run \"dbaspot attach --data DIR\"; to do without one, give " \
     "--archive off."
+#define EMPTY_HINT                                                                               \
+    "If the data directory was empty, check that its volume is mounted, or restore it from the " \
+    "archive. A new database needs a new archive."
 
 struct Archiver {
     Node *node;
@@ -477,25 +481,28 @@ done:
     return st;
 }
 
-static Status find_detached(Ctx *ctx, Archiver *archiver, bool *out)
+static Status find_attachment(Ctx *ctx, Archiver *archiver, ArchiverAttachment *out)
 {
-    if (!archiver->options.is_detached)
-        return attachment_is_detached(ctx, archiver->storage, out);
-    *out = archiver->options.is_detached(archiver->options.arg);
-    return OK;
+    bool is_detached = false;
+
+    if (archiver->options.attachment) {
+        *out = archiver->options.attachment(archiver->options.arg);
+        return OK;
+    }
+    Status st = attachment_is_detached(ctx, archiver->storage, &is_detached);
+    *out = is_detached ? ARCHIVER_DETACHED : ARCHIVER_ATTACHED;
+    return st;
 }
 
-static Status stay_detached(Ctx *ctx, Archiver *archiver)
+/* A part of the log would be useless, so all of it goes. Attaching then takes a backup. */
+static void limit_detached_log(Archiver *archiver)
 {
     RetentionStatus retention;
-    Timestamp held_ts;
 
-    replication_link_set_state(archiver->link, "detached", false);
     retention_status(archiver->storage, &retention);
-    if (retention.bytes <= DETACHED_BYTES_MAX)
-        return OK;
-    return retention_hold(ctx, archiver->storage, ARCHIVE_SLOT,
-                          storage_synced_ts(archiver->storage), &held_ts);
+    if (retention.bytes > DETACHED_BYTES_MAX ||
+        node_retention(archiver->node)->wait == ERASE_LOG_READER)
+        (void)retention_release(archiver->storage, ARCHIVE_SLOT);
 }
 
 static bool is_starting(Archiver *archiver)
@@ -506,13 +513,18 @@ static bool is_starting(Archiver *archiver)
 static Status run_round(Ctx *ctx, Archiver *archiver)
 {
     Status st = OK;
-    bool uploads = !node_is_replica(archiver->node), is_detached = false;
+    bool uploads = !node_is_replica(archiver->node);
+    ArchiverAttachment attachment;
 
     scope_reset(archiver->scratch);
-    TRY(find_detached(ctx, archiver, &is_detached));
-    archiver->is_lacking = uploads && !is_detached;
-    if (is_detached)
-        return stay_detached(ctx, archiver);
+    TRY(find_attachment(ctx, archiver, &attachment));
+    archiver->is_lacking = uploads && attachment == ARCHIVER_ATTACHED;
+    if (attachment == ARCHIVER_DETACHED)
+        limit_detached_log(archiver);
+    if (attachment != ARCHIVER_ATTACHED) {
+        replication_link_set_state(archiver->link, "detached", false);
+        goto done;
+    }
     if (uploads && is_starting(archiver))
         TRY(archiver_check_owner(ctx, archiver->repository->store->location, archiver->storage));
     if (!archiver->cursor)

@@ -10,6 +10,12 @@
 
 typedef struct Archiver Archiver;
 
+typedef enum ArchiverAttachment {
+    ARCHIVER_ATTACHED,
+    ARCHIVER_DETACHED,
+    ARCHIVER_UNDECIDED, /* nothing is uploaded, and all log is kept */
+} ArchiverAttachment;
+
 typedef struct ArchiverOptions {
     const Settings *settings;
     uint64_t set_id; /* the database id of a set (parts.h), or else 0 */
@@ -19,7 +25,7 @@ typedef struct ArchiverOptions {
     /* Both are called on the archiver's thread. The first is told of each new problem. */
     void (*warn)(void *arg, const Error *error);
     /* For a set, which is detached with its cluster. Otherwise NULL. */
-    bool (*is_detached)(void *arg);
+    ArchiverAttachment (*attachment)(void *arg);
     void *arg;
 } ArchiverOptions;
 

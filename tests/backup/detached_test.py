@@ -52,6 +52,62 @@ def test_only_a_superuser_attaches(site):
 
 
 @case
+def test_a_trial_is_not_backed_up_over_its_original(site):
+    server = site.start("a")
+    sql(server, "create table t as select 'original' as word")
+    site.backup(server)
+    site.restore("b")
+    trial = site.start("b")
+    sql(trial, "update t set word = 'trial'")
+    before = dict(wire.read_files(site.dest))
+    expect("dbaspot attach" in site.run("backup", url(trial), "--to", site.dest, fails="holds its original"), "no remedy")
+    expect(dict(wire.read_files(site.dest)) == before, "the refused backup has written something")
+    for _ in range(2):
+        site.run("backup", url(trial), "--to", site.root / "own")
+    server.stop()
+    site.run("attach", url(trial))
+    site.backup(trial)
+    expect(site.restored("table t") == [["trial"]], "an attached copy has not replaced its original")
+
+
+def copy_of_archiving_server(site, name):
+    server = site.start("a", "--archive", site.dest)
+    sql(server, "create table t as select 1 as n")
+    server.stop()
+    shutil.copytree(site.data("a"), site.data(name))
+    return site.start(name)
+
+
+def attach_and_compare(site, copy):
+    sql(copy, "select dbaspot_attach()", "insert into t values (2)")
+    archived(copy)
+    expect(site.restored("table t order by n") == [["1"], ["2"]], "the archive does not continue")
+
+
+@case
+def test_a_copy_keeps_little_log_for_the_archive(site):
+    copy = copy_of_archiving_server(site, "b")
+    sql(copy, "create table wide (note text)")
+    for _ in range(5):
+        sql(copy, "insert into wide select string_agg(md5(g || '-' || h), '') from generate_series(1, 100) g,"
+                  " generate_series(1, 3000) h group by g", "truncate wide", "checkpoint")
+    await_rows(copy, "select retained_bytes, (select count(*) from dbaspot.replication_slots) from dbaspot.archive", [["0", "0"]])
+    attach_and_compare(site, copy)
+
+
+@case
+def test_a_copy_can_erase(site):
+    copy = copy_of_archiving_server(site, "b")
+    sql(copy, "create table u as select 'forget' || 'me' as word", "delete from u", "vacuum (erase)")
+    expect(sql(copy, "select erased from dbaspot.erasure where kind = 'node'") == [["t"]], "the erasure is unfinished")
+    expect(not wire.files_with(site.data("b"), b"forgetme"), "the row is still there")
+    with Client(copy) as client:
+        refusal = next(m.fields() for m in client.run("select pg_drop_replication_slot('archive')") if m.kind == "E")
+    expect("--archive off" in refusal["M"], refusal)
+    attach_and_compare(site, copy)
+
+
+@case
 def test_rows_do_not_expire(site):
     server = site.start("a", "--retention-interval", "1h")
     sql(server, "create table event (at timestamptz) with (expire_column = at, expire_after = '1 day')",

@@ -199,7 +199,7 @@ Status stream_drop_slot(Session *session, FuncCall *call, const Datum *arg, Datu
     TRY(session_check_replication(ctx, session));
     memcpy(text, name.ptr, MIN(name.len, sizeof text - 1));
     if (str_is(name, ARCHIVE_SLOT))
-        FAIL(ctx, E_OBJECT_IN_USE, "the archive's slot is dropped by a restart without --archive");
+        FAIL(ctx, E_OBJECT_IN_USE, "the archive's slot is dropped by a restart with --archive off");
     if (str_is(name, REMOTE_SLOT))
         FAIL(ctx, E_OBJECT_IN_USE, "the object store's slot cannot be dropped");
     if (retention_release(session_node(session)->storage, text))

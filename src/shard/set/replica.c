@@ -37,11 +37,11 @@ static void on_archive_problem(void *arg, const Error *error)
 
 /* A cluster that is attached stays so. Until the home group's database has shown that, the set does
    not archive. */
-static bool is_cluster_detached(void *arg)
+static ArchiverAttachment cluster_attachment(void *arg)
 {
     ShardService *service = ((Replica *)arg)->participant.service;
     Coordinator *home = service->is_attached ? NULL : shard_borrow_node(service);
-    bool is_detached = true;
+    bool is_detached = false;
     Ctx ctx = {0};
 
     if (home) {
@@ -50,7 +50,9 @@ static bool is_cluster_detached(void *arg)
         shard_return_coordinator(service);
     }
     ctx_free(&ctx);
-    return !service->is_attached;
+    if (service->is_attached)
+        return ARCHIVER_ATTACHED;
+    return is_detached ? ARCHIVER_DETACHED : ARCHIVER_UNDECIDED;
 }
 
 static Status on_attach(void *arg, Ctx *ctx, Node *node)
@@ -78,7 +80,7 @@ static Status on_attach(void *arg, Ctx *ctx, Node *node)
                        &(ArchiverOptions){.settings = replica->settings,
                                           .set_id = replica->database_id,
                                           .warn = on_archive_problem,
-                                          .is_detached = is_cluster_detached,
+                                          .attachment = cluster_attachment,
                                           .arg = replica},
                        &replica->archiver));
 done:
