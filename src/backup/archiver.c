@@ -152,14 +152,35 @@ Status archiver_check_owner(Ctx *ctx, const char *location, Storage *storage)
     TRY(repository_open(ctx, scope, location, &repository));
     st = repository_check_owner(ctx, repository, &history);
     if (st == E_NOT_IN_PREREQUISITE_STATE)
-        error_hint(ctx, "If the data directory was empty, check that its volume is mounted, or "
-                        "restore it from the archive. A new database needs a new archive.");
+        error_hint(ctx, EMPTY_HINT);
     if (st == OK)
         st = check_successor(ctx, repository, timeline_current(&history));
     if (st != OK && st != E_NOT_IN_PREREQUISITE_STATE) {
         error_clear(ctx); /* it is new, or down */
         st = OK;
     }
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status archiver_check_unused(Ctx *ctx, const char *location)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "archive owner");
+    Repository *repository;
+    uint64_t database_id;
+
+    TRY(repository_open(ctx, scope, location, &repository));
+    if (repository_identify(ctx, repository, &database_id) != OK) {
+        error_clear(ctx); /* it is new, or down */
+        goto done;
+    }
+    st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "\"%s\" belongs to another database",
+                     repository->store->location);
+    error_detail(ctx, "It holds database %016" PRIx64 ", and the data directory holds none.",
+                 database_id);
+    error_hint(ctx, EMPTY_HINT);
 done:
     scope_close(scope);
     return st;

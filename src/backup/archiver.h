@@ -37,5 +37,7 @@ Status archiver_start(Ctx *ctx, Node *node, const ArchiverOptions *options, Arch
 Status archiver_stop(Ctx *ctx, Archiver *archiver, bool drains);
 /* Fails if the archive is known to belong to another database, or to this one's successor. */
 Status archiver_check_owner(Ctx *ctx, const char *location, Storage *storage);
+/* Fails if the archive is known to hold any database. For one that is about to be created. */
+Status archiver_check_unused(Ctx *ctx, const char *location);
 
 #endif

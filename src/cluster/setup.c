@@ -3,6 +3,7 @@
 // From settings to a node that can take part: credentials, addresses, the listener, and the state
 // of the data directory. Runs before the cluster's threads start.
 #include "backup/archiver.h"
+#include "bucket/bucket.h"
 #include "cluster/cluster_int.h"
 #include "monitor/replication.h"
 #include "os/durable_dir.h"
@@ -241,6 +242,19 @@ done:
     return st;
 }
 
+/* Before a database is created, so that a refusal leaves none behind. An object store may have the
+   archive's database, which shows only once it is open. */
+static Status check_archive_is_new(Ctx *ctx, const Cluster *cluster)
+{
+    const char *archive = text_of(cluster->settings, SETTING_ARCHIVE);
+    bool has_bucket = false;
+
+    if (!archive || bucket_is_configured(cluster->settings))
+        return OK;
+    Status st = bucket_is_attached(ctx, cluster->disk.dir, &has_bucket);
+    return st == OK && !has_bucket ? archiver_check_unused(ctx, archive) : st;
+}
+
 /* What the directory holds counts as entry 1, so that every other node starts from a snapshot. */
 static Status found_cluster(Ctx *ctx, Cluster *cluster)
 {
@@ -263,6 +277,10 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
     TRY(random_entropy(ctx, &table.cluster_id, sizeof table.cluster_id));
     TRY(node_open(ctx, &(NodeOptions){.dir = cluster->disk.dir, .settings = cluster->settings},
                   &node));
+    cluster->role.pending = (AttachmentChange){0}; /* opening the node has committed it */
+    /* If this start fails, the next must not take the new database for one that it was given. */
+    if (!cluster->home && cluster->role.was_founded_empty)
+        TRY(role_write(ctx, cluster->disk.dir, &cluster->role));
     if (!cluster->home && text_of(cluster->settings, SETTING_ARCHIVE))
         TRY(archiver_check_owner(ctx, text_of(cluster->settings, SETTING_ARCHIVE),
                                  node_storage(node)));
@@ -273,7 +291,6 @@ static Status found_cluster(Ctx *ctx, Cluster *cluster)
         TRY(cluster->host.found(cluster->host.arg, ctx, node));
     base.commit_ts = storage_installed_ts(node_storage(node));
     TRY(storage_wait_durable(ctx, node_storage(node), base.commit_ts));
-    cluster->role.pending = (AttachmentChange){0}; /* opening the node has committed it */
     TRY(raftlog_create(ctx, &cluster->disk, 1, &base, &table));
     cluster_log(cluster, cluster->home ? "founded the set" : "founded a new cluster");
 done:
@@ -316,10 +333,14 @@ Status setup_directory(Ctx *ctx, Cluster *cluster, bool *is_member)
     if (*is_member)
         goto done;
     TRY(files_exists(ctx, files_os(), scope_printf(cluster->scratch, "%s/wos", dir), &has_data));
-    if (!cluster->home && !has_data && cluster->joiner.seeds.count == 0 && has_fixed_port(cluster))
+    bool began_empty = !has_data || cluster->role.was_founded_empty;
+    if (!cluster->home && began_empty && cluster->joiner.seeds.count == 0 &&
+        has_fixed_port(cluster))
         identity_listen(cluster);
     *is_member = cluster->home ? cluster->opening.founds : cluster->joiner.seeds.count == 0;
-    cluster->role.was_founded_empty = *is_member && !has_data;
+    cluster->role.was_founded_empty = *is_member && began_empty;
+    if (*is_member && !has_data && !cluster->home)
+        TRY(check_archive_is_new(ctx, cluster));
     if (*is_member)
         return found_cluster(ctx, cluster);
     if (has_data) {

@@ -195,6 +195,23 @@ def test_a_founder_refuses_the_archive_of_another_database(program):
         founder.stop()
         shutil.rmtree(founder.data)
         expect_refusal(founder.start(), "belongs to another database")
+        expect([path.name for path in founder.data.rglob("*") if path.is_file()] == ["lock"], "the refused start has left a database")
+
+
+def test_a_founder_that_was_refused_late_stops_when_the_members_return(program):
+    """With an object store, the archive can be checked only after the new database is created."""
+    with Cluster(program, size=0, flags=STEADY) as cluster:
+        founder = cluster.add("--archive", cluster.directory / "archive")
+        other = cluster.add()
+        other.stop()
+        founder.kill()
+        shutil.rmtree(founder.data)
+        founder.flags += ("--object-store", cluster.directory / "store")
+        expect_refusal(founder.start(join=False), "belongs to another database")
+        founder.flags += ("--archive", cluster.directory / "new archive")
+        founder.start(join=False).ready()
+        other.start()
+        expect_refusal(founder, "founded a cluster on an empty directory")
 
 
 if __name__ == "__main__":
