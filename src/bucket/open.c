@@ -13,6 +13,7 @@
 #include "os/path.h"
 #include "os/random.h"
 #include "os/stamp.h"
+#include "storage/export/role.h"
 #include "storage/export/timeline.h"
 
 #define TAKEOVER_POLL_NS    (SECOND_NS / 2)
@@ -288,6 +289,30 @@ done:
     return st;
 }
 
+/* A branch has one history, so a copy cannot be detached from it: what it wrote would reach the
+   original. The role tells a copy until "dbaspot attach" renews it. */
+static Status refuse_copy(Ctx *ctx, const Opening *self)
+{
+    Status st = OK;
+    const Bucket *bucket = self->bucket;
+    DirectoryRole role;
+
+    if (self->is_forced || !local_state_is_attached(&bucket->local))
+        return OK;
+    TRY(role_read(ctx, bucket->scope, bucket->options.dir, &role));
+    if (!role.is_copy)
+        goto done;
+    st = error_raise(
+        ctx, E_NOT_IN_PREREQUISITE_STATE,
+        "data directory \"%s\" is a copy, and would write to its original's branch \"%s\"",
+        bucket->options.dir, bucket->local.branch);
+    error_hint(ctx, "For a trial, serve a new branch from an empty directory; see \"dbaspot "
+                    "branch\". If the directory was moved, or replaces its original, run "
+                    "\"dbaspot attach --data DIR\".");
+done:
+    return st;
+}
+
 /* --- taking --------------------------------------------------------------------------------- */
 
 /* OBJ-12. With --force, *plan changes if the directory names objects that the store lacks. */
@@ -410,6 +435,7 @@ static Status take_head(Ctx *ctx, Opening *self)
         TRY(await_turn(ctx, self, &has_changed));
         if (has_changed)
             continue;
+        TRY(refuse_copy(ctx, self));
         if (plan != PLAN_BUILD)
             TRY(open_existing_files(ctx, self, &plan));
         TRY(prepare_directory(ctx, self, plan));

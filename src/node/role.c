@@ -46,11 +46,13 @@ done:
 Status node_role_adopt(Ctx *ctx, Node *node, DirectoryRole *role)
 {
     Status st = OK;
+    bool has_branch = false;
 
     if (role->is_stored && !role->is_copy)
         return OK;
-    /* An object store admits one writer to a branch, so a copy that has got it is the original. */
-    if (role->is_copy && !node->bucket) {
+    /* A copy gets its original's branch only by force, and then replaces the original. */
+    TRY(bucket_is_attached(ctx, node->dir, &has_branch));
+    if (role->is_copy && !has_branch) {
         TRY(mark_as_copy(ctx, node->dir));
         role->pending.attachment = role->is_standby ? ATTACHMENT_KEEP : ATTACHMENT_DETACH;
     }

@@ -127,7 +127,33 @@ def test_a_copy_does_not_take_the_branch_of_its_original(site):
         expect("is a copy" in site.refuse(f"copy-{commit_to}", fails=reason), "the copy is not named")
         sql(server, "insert into t default values")
         server.stop()
+    site.refuse("copy-store", fails="dbaspot attach")
+    site.run("attach", "--data", site.data("copy-store"))
     equal(value(site.open("copy-store"), "select count(*) from t"), "2")
+
+
+@case
+def test_a_copy_of_a_stopped_directory_needs_attaching(site):
+    server = site.open("a")
+    sql(server, "create table t as select 1")
+    server.stop()
+    shutil.copytree(site.data("a"), site.data("copy"))
+    head = only_head(site).read_bytes()
+    site.refuse_start("copy", fails="dbaspot attach --data")
+    site.run("shell", site.data("copy"), "-c", "drop table t", fails="is a copy", code=2)
+    equal(only_head(site).read_bytes(), head)
+    site.run("attach", "--data", site.data("copy"))
+    server = site.start("copy")
+    equal(sql(server, "insert into t values (2)", "select dbaspot_is_detached()"), [["f"]])
+    server.stop()
+    equal(value(site.open("empty"), "select count(*) from t"), "2")
+
+
+@case
+def test_a_copy_stays_detached_in_a_new_store(site):
+    site.start("a").stop()
+    shutil.copytree(site.data("a"), site.data("copy"))
+    equal(value(site.open("copy"), "select dbaspot_is_detached()"), "t")
 
 
 @case
