@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tells a new data directory from one that has lost a file (STORAGE-5). A database is created in
-// this order: the key, log/, wos/CURRENT, the first segment of the log. So whatever exists proves
-// that everything before it has existed.
+// this order: the key, log/, wos/CURRENT, the first segment of the log, the role. So whatever
+// exists proves that everything before it has existed.
 #include "storage/storage_core.h"
 
 #include "os/sealed_files.h"
+#include "storage/export/role.h"
 #include "storage/keys/keyring.h"
 
 typedef struct Survey {
     Scope *scope;
     Files *files;
     const char *dir;
+    bool has_store; /* its object store decides whether the database is new */
 } Survey;
 
 static const char *path_of(const Survey *survey, const char *name)
@@ -48,15 +50,24 @@ static Status check_new(Ctx *ctx, const Survey *survey)
 {
     Status st = OK;
     const char *found = NULL;
+    bool has_role = false;
 
     TRY(find_file(ctx, survey, "log", ".log", &found));
     TRY(find_file(ctx, survey, "ros", ".parquet", &found));
     TRY(find_file(ctx, survey, "wos", ".sst", &found));
+    if (!found && !survey->has_store)
+        TRY(has(ctx, survey, ROLE_FILE, &has_role));
+    if (has_role)
+        found = path_of(survey, ROLE_FILE);
     if (!found)
         goto done;
     st = error_raise(ctx, E_DATA_CORRUPTED, "file \"%s\" is missing",
                      path_of(survey, "wos/CURRENT"));
     error_detail(ctx, "The directory is not new, since it has \"%s\".", found);
+    if (has_role)
+        error_hint(ctx, "Put back its folders \"wos\", \"log\" and \"ros\", or restore a backup "
+                        "into a new directory with \"dbaspot restore\". To start a new database "
+                        "here, empty the directory.");
 done:
     return st;
 }
@@ -83,7 +94,8 @@ done:
 
 Status storage_survey_dir(Ctx *ctx, const Storage *storage)
 {
-    Survey survey = {scope_open(NULL, "survey"), storage->raw_files, storage->dir};
+    Survey survey = {scope_open(NULL, "survey"), storage->raw_files, storage->dir,
+                     storage->options.remote != NULL};
     bool is_used = false;
     Status st = has(ctx, &survey, "wos/CURRENT", &is_used);
 

@@ -49,6 +49,20 @@ def stopped_with_table(site):
 
 
 @case
+def test_a_directory_without_its_folders_is_not_new(site):
+    stopped_with_table(site)
+    folders = ("wos", "log", "ros")
+    for folder in folders:
+        (site.data("a") / folder).rename(site.root / folder)
+    expect("dbaspot restore" in site.refuse_start("a", fails="dbaspot.role"), "no remedy")
+    site.run("shell", site.data("a"), "-c", "select 1", fails="dbaspot.role", code=2)
+    for folder in folders:
+        expect(not (site.data("a") / folder).exists(), f"a refused start has made {folder}")
+        (site.root / folder).rename(site.data("a") / folder)
+    expect(value(site.start("a"), READ) == "5000", "rows are missing")
+
+
+@case
 def test_a_lost_end_of_the_manifest_is_refused(site):
     for name in ("plain", "encrypted"):
         server = site.start(name)
