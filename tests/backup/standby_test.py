@@ -127,6 +127,32 @@ def test_switchover_and_back(site):
 
 
 @case
+def test_a_stale_flag_does_not_demote(site):
+    old = site.start("a")
+    new = site.start("b", "--standby-of", url(old))
+    old.stop()
+    site.run("promote", url(new))
+    sql(new, "create table t as select 1")
+    old = site.start("a", "--standby-of", url(new))
+    streaming = "select from dbaspot.standby where state = 'streaming' and to_regclass('t') is not null"
+    wait_for(lambda: sql(old, streaming), "the old primary")
+    new.stop()  # which waits until its standby has every commit
+    site.refuse_start("b", "--standby-of", url(old), fails="is a standby of this one")
+    sql(site.start("b"), "insert into t values (2)")
+
+
+@case
+def test_a_standby_without_its_flag_is_a_problem(site):
+    primary = site.start("a")
+    site.start("b", "--standby-of", url(primary)).stop()
+    problems = "select kind, detail ~ 'no primary' from dbaspot.problems"
+    standby = site.start("b")
+    wait_for(lambda: sql(standby, problems) == [["standby_failing", "t"]], "the problem")
+    site.run("promote", url(standby))
+    expect(sql(standby, problems) == [], "a primary has a standby's problem")
+
+
+@case
 def test_password_and_lost_slot(site):
     primary = site.start("a")
     work = Workload(primary)

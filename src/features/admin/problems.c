@@ -91,6 +91,7 @@ static Status find_problems(Ctx *ctx, Scope *scope, Node *node, Problems *out)
         if (node->bucket)
             add_store_failure(scope, node->bucket, out);
         add_archive_failure(scope, &node->replication->archive, out);
+        add_standby_failure(scope, &node->replication->standby, out);
     }
     Status st = attachment_is_detached(ctx, node->storage, &is_detached);
     if (is_detached)

@@ -244,6 +244,24 @@ done:
     return st;
 }
 
+static Status run_admit(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    StrBuf *out = &sender->conn->out;
+    TimelineHistory history;
+
+    TRY(run_verify(ctx, sender, args));
+    TRY(timeline_read(ctx, sender->scratch, sender->storage, &history));
+    if (!node_replication(sender->conn->loop->server->node)->is_standby ||
+        timeline_current(&history)->id != args[1])
+        goto done;
+    size_t start = wire_begin(out, 'd');
+    bytes_put_u8(out, 1);
+    wire_end(out, start);
+done:
+    return st;
+}
+
 static Status send_records(Ctx *ctx, Sender *sender, bool is_current)
 {
     StrBuf *out = &sender->conn->out;
@@ -428,7 +446,7 @@ static const struct {
     uint32_t args_count;
     Status (*run)(Ctx *ctx, Sender *sender, const uint64_t *args);
 } commands[] = {
-    {COMMAND_VERIFY, 3, run_verify},   {COMMAND_CHECKPOINT, 1, run_checkpoint},
+    {COMMAND_VERIFY, 3, run_admit},    {COMMAND_CHECKPOINT, 1, run_checkpoint},
     {COMMAND_KEEP, 0, run_keep},       {COMMAND_HASH, 1, run_hash},
     {COMMAND_FETCH, 3, run_fetch},     {COMMAND_STREAM, 4, run_stream},
     {COMMAND_PART, 1, run_part},       {COMMAND_RELEASE, 1, run_release},

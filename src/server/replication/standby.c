@@ -325,21 +325,34 @@ static void run(void *arg)
     standby->monitor->is_standby = false;
 }
 
+static Status note_answer(Ctx *ctx UNUSED, void *has_answer, Str message UNUSED)
+{
+    *(bool *)has_answer = true;
+    return OK;
+}
+
 /* A directory without the mark has been a primary. It becomes a standby only once its new primary
-   has confirmed that it has not diverged. */
+   has confirmed that it has not diverged. A standby on its own timeline is no new primary: nobody
+   has been promoted since, so no server would be left that accepts writes. */
 static Status admit(Ctx *ctx, Standby *standby)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "upstream");
     const char *dir = settings_string(standby->server->settings, SETTING_DATA_DIRECTORY).ptr;
     const char *position = NULL;
+    bool is_own_standby = false;
     Upstream *upstream;
 
     TRY(copy_mark_read(ctx, dir, &standby->mark));
     TRY(read_position(ctx, standby, &position));
     st = connect_primary(ctx, scope, standby->server, NULL, &upstream);
     if (st == OK)
-        st = upstream_request(ctx, upstream, NULL, NULL, COMMAND_VERIFY " %s", position);
+        st = upstream_request(ctx, upstream, note_answer, &is_own_standby, COMMAND_VERIFY " %s",
+                              position);
+    if (st == OK && !standby->mark.id && is_own_standby)
+        st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                         "the server at %s is a standby of this one, and cannot be its primary",
+                         upstream_address(upstream));
     if (st == OK && !standby->mark.id) {
         TRY(copy_mark_new(ctx, &standby->mark));
         TRY(copy_mark_write(ctx, dir, &standby->mark));
