@@ -392,6 +392,75 @@ HbaRule hba_find(const Hba *hba, const HbaClient *client)
     return (HbaRule){HBA_NONE, false, false};
 }
 
+// --- lockouts -----------------------------------------------------------------------------------
+
+static bool is_keyword(const Word *word, const char *keyword)
+{
+    return !word->quoted && str_is(word->text, keyword);
+}
+
+static bool covers_word(const WordList *words, const Word *wanted)
+{
+    for (uint32_t i = 0; i < words->count; i++) {
+        const Word *word = &words->data[i];
+
+        if (is_keyword(word, "all") ||
+            (word->quoted == wanted->quoted && str_equal(word->text, wanted->text)))
+            return true;
+    }
+    return false;
+}
+
+static bool covers_words(const WordList *words, const WordList *wanted)
+{
+    for (uint32_t i = 0; i < wanted->count; i++) {
+        if (!covers_word(words, &wanted->data[i]))
+            return false;
+    }
+    return true;
+}
+
+static bool covers_address(const Line *line, const Line *other)
+{
+    if (line->type == TYPE_LOCAL || line->any_address)
+        return true;
+    if (other->any_address || line->family != other->family)
+        return false;
+    for (size_t i = 0; i < sizeof line->mask; i++) {
+        if ((line->mask[i] & ~other->mask[i]) ||
+            ((line->address[i] ^ other->address[i]) & line->mask[i]))
+            return false;
+    }
+    return true;
+}
+
+/* Whether `line` matches every client that `other` does. */
+static bool covers(const Line *line, const Line *other)
+{
+    return (line->type == other->type || (line->type == TYPE_HOST && other->type != TYPE_LOCAL)) &&
+           covers_address(line, other) && covers_words(&line->databases, &other->databases) &&
+           covers_words(&line->users, &other->users);
+}
+
+static bool is_only_for_replication(const Line *line)
+{
+    return line->databases.count == 1 && is_keyword(&line->databases.data[0], "replication");
+}
+
+bool hba_admits_anybody(const Hba *hba)
+{
+    for (uint32_t i = 0; i < hba->lines.count; i++) {
+        const Line *line = &hba->lines.data[i];
+        bool admits = line->rule.method != HBA_REJECT && !is_only_for_replication(line);
+
+        for (uint32_t earlier = 0; admits && earlier < i; earlier++)
+            admits = !covers(&hba->lines.data[earlier], line);
+        if (admits)
+            return true;
+    }
+    return false;
+}
+
 // --- dbaspot.authentication_rules ---------------------------------------------------------------
 
 static void write_words(RowWriter *writer, const WordList *words)

@@ -41,6 +41,8 @@ typedef struct HbaRule {
 
 /* E_CONFIG_FILE with the line. In `scope`. */
 Status hba_parse(Ctx *ctx, Scope *scope, Str text, Hba **out);
+/* False if no client can log in for SQL, whatever its role, database and address. */
+bool hba_admits_anybody(const Hba *hba);
 HbaRule hba_find(const Hba *hba, const HbaClient *client);
 /* The rows of dbaspot.authentication_rules. A `trust` rule shows the method `trusted`. */
 void hba_write_rules(const Hba *hba, HbaMethod trusted, const char *source, RowWriter *writer);

@@ -107,13 +107,19 @@ def test_stored_rules_and_the_way_back(program):
         file = pathlib.Path(directory, "data/pg_hba.conf")
         with Server(program, directory=directory) as server, Client(server) as admin:
             equal(error_of(admin.run("SELECT dbaspot.set_authentication_rules('host all all')")), "F0000")
-            admin.rows("BEGIN; SELECT dbaspot.set_authentication_rules(''); ROLLBACK")
+            for rules in ("", "# host all all all trust", "host all all all reject", "host replication all all trust",
+                          "host all all all reject\nhostssl shop ann 10.0.0.0/8 cert",
+                          "host a,b all 10.0.0.0/8 reject\nhost b ann 10.1.0.0/16 trust"):
+                equal(error_of(admin.run(f"SELECT dbaspot.set_authentication_rules('{rules}')")), "22023")
+            for rules in ("host all all all reject\nlocal all all peer", "hostnossl all all all reject\nhost all all all md5",
+                          "host all all 10.1.0.0/16 reject\nhost all all 10.0.0.0/8 trust"):
+                admin.rows(f"BEGIN; SELECT dbaspot.set_authentication_rules('{rules}'); ROLLBACK")
             equal(request(server), ADMITS)
-            admin.rows("CREATE ROLE former LOGIN; SELECT dbaspot.set_authentication_rules('')")
+            admin.rows("CREATE ROLE former LOGIN; SELECT dbaspot.set_authentication_rules('local all former peer')")
             refused(server, "28000", "no pg_hba.conf entry")
         run(program, "shell", file.parent, "-c", "SELECT dbaspot.set_authentication_rules(NULL)")
         with Server(program, directory=directory) as server:
-            rows(server, "SELECT dbaspot.set_authentication_rules('host all all all reject')")
+            rows(server, "SELECT dbaspot.set_authentication_rules('host all all all reject\nlocal all former peer')")
             refused(server, "28000", "rejects")
         file.write_text(RULES)
         with Server(program, directory=directory) as server, Client(server) as admin:

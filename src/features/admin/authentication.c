@@ -45,7 +45,8 @@ Status admin_set_rules(Session *session, FuncCall *call, const Datum *arg, Datum
             FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "only a server can store authentication rules");
         if (datum_str(&arg[0]).len > RULES_BYTES_MAX)
             FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "authentication rules are longer than 1 MB");
-        TRY(node->control.check_rules(ctx, datum_str(&arg[0])));
+        if (!file.ptr) /* the server has accepted its file, which can be edited after a lockout */
+            TRY(node->control.check_rules(ctx, datum_str(&arg[0])));
     }
     st = admin_catalog_call(session, call, arg, out);
 done:

@@ -103,6 +103,10 @@ Status rules_check(Ctx *ctx, Str text)
     Hba *hba;
     Status st = hba_parse(ctx, scope, text, &hba);
 
+    if (st == OK && !hba_admits_anybody(hba)) {
+        st = error_raise(ctx, E_INVALID_PARAMETER_VALUE, "these authentication rules admit nobody");
+        error_hint(ctx, "The first matching rule applies. To remove the stored rules, pass NULL.");
+    }
     scope_close(scope);
     return st;
 }
