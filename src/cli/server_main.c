@@ -34,8 +34,8 @@ static void usage(void)
            "Serves DIR (made when it is missing) to PostgreSQL clients until SIGTERM or SIGINT.\n"
            "Settings may also stand in a file (--config FILE, lines of name = value) or in the\n"
            "environment (DBASPOT_NAME). Sizes take kB, MB, GB, KiB, MiB, GiB. SIGHUP reads them\n"
-           "again. Clients on this machine need no password until a superuser has one\n"
-           "(\"dbaspot user\"), others always do.\n\n"
+           "again. Until a superuser has a password (\"dbaspot user\"), the account that runs the\n"
+           "server needs none on this machine. All other clients need one; see --auth.\n\n"
            "  --data DIR                               The data directory.\n"
            "  --force                                  The same as --object-store-force.\n"
            "  --config FILE                            Read settings from FILE.\n");
