@@ -173,7 +173,7 @@ def test_a_crashed_directory_can_be_moved_or_copied(site):
 
 @case
 def test_a_snapshot_of_the_volume_fences_its_original(site):
-    """The copy gets the original's folder, whose stamp a snapshot would keep. The original goes on with its open files."""
+    """The copy gets the original's folder and role, whose stamps a snapshot would keep. The original goes on with its open files."""
     server = site.open("a")
     sql(server, "create table t as select 1 as v", "checkpoint")
     copy_running(site, server, "snapshot")
@@ -186,6 +186,8 @@ def test_a_snapshot_of_the_volume_fences_its_original(site):
         for path in source.iterdir():
             path.rename(target / path.name)
     stamped.replace(copied)
+    (site.data("snapshot") / "dbaspot.role").unlink()
+    (site.data("snapshot") / "dbaspot.role").hardlink_to(site.data("a") / "dbaspot.role")
     try:
         snapshot = site.open("snapshot")
     finally:

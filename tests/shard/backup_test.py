@@ -147,6 +147,7 @@ def test_a_new_cluster_restores_the_sets(program):
         state = f"{STATE} UNION ALL SELECT sum(changes), 0, 0, 0 FROM bank WHERE u < 0"
         expect_equal(cluster.rows(state), [["100", "0", "0", "1"], ["100", "0", "0", "0"]])
         second.rows("COMMIT PREPARED 'held'")
+        expect("holds its original" in cluster.run("backup", second.url, "--to", archive).stderr, "a detached cluster was backed up")
         expect_equal(len(list(archive.glob("timelines/*"))), 1)
         expect_equal(len(list(archive.glob("set-*"))), old_sets)
         expect_equal(second.rows("SELECT dbaspot_attach()"), [["t"]])

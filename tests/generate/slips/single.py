@@ -10,6 +10,8 @@ from common import ROWS, Ledger, accepts_writes, copy_files, snapshot_volume
 from fixture import Site, archived, kill, sql, url, value
 from wire import Failed, expect, wait_for
 
+FOLDERS = ("wos", "log", "ros")
+
 
 class Single:
     def __init__(self, program, stack: contextlib.ExitStack):
@@ -68,7 +70,8 @@ class Single:
 
 class Archiving(Single):
     SLIPS = ("write", "restart_without_flags", "move_directory", "start_on_empty_disk", "start_copy", "start_old_snapshot",
-             "move_to_another_disk", "start_trial_restore", "lose_disk", "misuse_standby", "revive_old_primary")
+             "move_to_another_disk", "start_trial_restore", "lose_disk", "misuse_standby", "revive_old_primary",
+             "keep_stale_flag", "remove_folders")
 
     def flags(self):
         return ("--archive", self.site.dest)
@@ -80,6 +83,8 @@ class Archiving(Single):
         trial = self.site.start(name, *self.flags() * has_flags)
         expect(value(trial, "SELECT dbaspot_is_detached()") == "t", "a copy is attached")
         expect(accepts_writes(trial), "a copy cannot be written")
+        self.site.run("backup", url(trial), "--to", self.site.dest, fails="holds its original")
+        self.site.run("backup", "prune", self.site.dest, "--keep", "1")
         trial.stop()
 
     def start_copy(self, has_flags):
@@ -96,6 +101,17 @@ class Archiving(Single):
         self.write(None)
         archived(self.server)
         expect(not self.try_start(name, *self.flags() * has_flags), "an old snapshot has started")
+
+    def remove_folders(self, has_flags):
+        aside = self.site.data(next(self.names))
+        self.server.stop()
+        aside.mkdir()
+        for folder in FOLDERS:
+            (self.site.data(self.name) / folder).rename(aside / folder)
+        expect(not self.try_start(self.name, *("--archive", "off") * has_flags), "an empty database has started")
+        for folder in FOLDERS:
+            (aside / folder).rename(self.site.data(self.name) / folder)
+        self.start()
 
     def take_over(self, name, attaches_first):
         self.name = name
@@ -149,9 +165,24 @@ class Archiving(Single):
         archived(self.server)
         expect(not self.try_start(old, *self.flags() * has_flags), "the old primary has started")
 
+    def keep_stale_flag(self, has_flags):
+        """The old primary follows its successor, which is then restarted with its old --standby-of."""
+        old, name = self.name, next(self.names)
+        standby = self.follow(name)
+        self.server.stop()
+        self.site.run("promote", url(standby))
+        self.name, self.server = name, standby
+        self.write(None)
+        follower = self.follow(old)
+        self.server.stop()
+        expect(not self.try_start(name, "--standby-of", url(follower), *self.flags() * has_flags), "a flag has demoted the primary")
+        follower.stop()
+        self.start()
+
 
 class InStore(Single):
-    SLIPS = ("write", "restart_without_flags", "move_directory", "start_on_empty_disk", "start_copy", "lose_disk")
+    SLIPS = ("write", "restart_without_flags", "move_directory", "start_on_empty_disk", "start_copy", "lose_disk",
+             "start_copy_alone", "move_to_another_disk")
 
     def flags(self):
         return ("--object-store", self.site.root / "store")
@@ -164,6 +195,21 @@ class InStore(Single):
     def start_copy(self, is_snapshot):
         name = self.duplicate(snapshot_volume if is_snapshot else copy_files)
         expect(not self.try_start(name, *self.flags()), "a copy has taken the branch")
+
+    def start_copy_alone(self, has_flags):
+        name = next(self.names)
+        self.server.stop()
+        copy_files(self.site.data(self.name), self.site.data(name))
+        expect(not self.try_start(name, *self.flags() * has_flags), "a copy has taken the released branch")
+        self.start()
+
+    def move_to_another_disk(self, has_flags):
+        old, self.name = self.name, next(self.names)
+        self.server.stop()
+        copy_files(self.site.data(old), self.site.data(self.name))
+        shutil.rmtree(self.site.data(old))
+        self.site.run("attach", "--data", self.site.data(self.name))
+        self.start(has_flags)
 
     def lose_disk(self, _):
         kill(self.server)
