@@ -9,6 +9,7 @@
 #include "backup/commit_time.h"
 #include "backup/parts.h"
 #include "backup/repository.h"
+#include "features/retention/retention.h"
 #include "os/clock.h"
 #include "session/monitor/observed.h"
 #include "session/node_state.h"
@@ -27,11 +28,14 @@
 /* Between two looks at the repository while nothing is committed. */
 #define CHECK_NS           INT64_C(10000000000)
 #define START_NS           INT64_C(10000000000)
-/* Of the log that a detached copy keeps, so that attaching it soon needs no new backup. */
-#define DETACHED_BYTES_MAX ((uint64_t)1 << 30)
+/* Of the log that a detached copy keeps, so that attaching it soon leaves no gap in the archive. */
+#define DETACHED_BYTES_MAX ((uint64_t)32 << 20)
 #define REPLACE_HINT                                                                               \
     "To let it take over the archive, run \"dbaspot attach --data DIR\"; to do without one, give " \
     "--archive off."
+#define EMPTY_HINT                                                                               \
+    "If the data directory was empty, check that its volume is mounted, or restore it from the " \
+    "archive. A new database needs a new archive."
 
 struct Archiver {
     Node *node;
@@ -52,6 +56,7 @@ struct Archiver {
     uint64_t timeline;
     _Atomic bool has_seen_repository; /* the start reads it too */
     bool is_lacking;  /* the last round has left commits that this node should upload */
+    bool is_replaced; /* a newer timeline has claimed the archive */
     Timestamp end_ts; /* of the archive, as last read or written */
     int64_t checked_ns;
     Timestamp warned_ts;    /* where the last gap that was logged ends */
@@ -101,12 +106,14 @@ static Status check_lineage(Ctx *ctx, const Archiver *archiver, const TimelineHi
     return E_NOT_IN_PREREQUISITE_STATE;
 }
 
-/* BACKUP-7: the newest timeline that has archived anything owns the archive. */
+/* BACKUP-7: the newest timeline that has claimed the archive owns it. Release 0.2.0 recorded no
+   claims, and also stored the backups of trials, so there only archived log counts. */
 static Status check_successor(Ctx *ctx, Repository *repository, const Timeline *own)
 {
     Status st = OK;
     TimelineHistories histories;
     ArchiveSegment head;
+    Timestamp claimed_ts;
 
     TRY(repository_list_timelines(ctx, repository, &histories));
     for (uint32_t i = 0; i < histories.count; i++) {
@@ -115,7 +122,8 @@ static Status check_successor(Ctx *ctx, Repository *repository, const Timeline *
         if (other->created_ts <= own->created_ts)
             continue;
         TRY(repository_get_head(ctx, repository, other->id, &head));
-        if (head.through_ts == 0)
+        TRY(repository_get_claim(ctx, repository, other->id, &claimed_ts));
+        if (head.through_ts == 0 && claimed_ts == 0)
             continue;
         st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
                          "another server has replaced this one in archive \"%s\"",
@@ -144,14 +152,35 @@ Status archiver_check_owner(Ctx *ctx, const char *location, Storage *storage)
     TRY(repository_open(ctx, scope, location, &repository));
     st = repository_check_owner(ctx, repository, &history);
     if (st == E_NOT_IN_PREREQUISITE_STATE)
-        error_hint(ctx, "If the data directory was empty, check that its volume is mounted, or "
-                        "restore it from the archive. A new database needs a new archive.");
+        error_hint(ctx, EMPTY_HINT);
     if (st == OK)
         st = check_successor(ctx, repository, timeline_current(&history));
     if (st != OK && st != E_NOT_IN_PREREQUISITE_STATE) {
         error_clear(ctx); /* it is new, or down */
         st = OK;
     }
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status archiver_check_unused(Ctx *ctx, const char *location)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "archive owner");
+    Repository *repository;
+    uint64_t database_id;
+
+    TRY(repository_open(ctx, scope, location, &repository));
+    if (repository_identify(ctx, repository, &database_id) != OK) {
+        error_clear(ctx); /* it is new, or down */
+        goto done;
+    }
+    st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "\"%s\" belongs to another database",
+                     repository->store->location);
+    error_detail(ctx, "It holds database %016" PRIx64 ", and the data directory holds none.",
+                 database_id);
+    error_hint(ctx, EMPTY_HINT);
 done:
     scope_close(scope);
     return st;
@@ -338,6 +367,26 @@ done:
     return st;
 }
 
+/* A server that is replaced while it runs reports that as a failure. It goes on uploading its own
+   timeline, since its clients' commits may be the ones that the operator wants. */
+static Status watch_successor(Ctx *ctx, Archiver *archiver, Repository *repository,
+                              const TimelineHistory *history)
+{
+    Status st = check_successor(ctx, repository, timeline_current(history));
+
+    if (st != OK && st != E_NOT_IN_PREREQUISITE_STATE)
+        return st;
+    archiver->is_replaced = st != OK;
+    if (!archiver->is_replaced)
+        return OK;
+    error_hint(ctx, "Stop one of the two. Until then both archive their own timelines, and a "
+                    "restore asks for --timeline.");
+    if (replication_link_fail(archiver->link, &ctx->error))
+        archiver->options.warn(archiver->options.arg, &ctx->error);
+    error_clear(ctx);
+    return OK;
+}
+
 static Status check_repository(Ctx *ctx, Archiver *archiver)
 {
     Status st = OK;
@@ -358,6 +407,8 @@ static Status check_repository(Ctx *ctx, Archiver *archiver)
     if (ids.count == 0) /* BACKUP-5 */
         TRY(backup_create_locally(ctx, repository->store->location, archiver->storage, &end_ts));
     archiver->link->lacks_backup = false;
+    if (!archiver->outer)
+        TRY(watch_successor(ctx, archiver, repository, &history));
     archiver->checked_ns = clock_mono_ns();
 done:
     return st;
@@ -453,25 +504,28 @@ done:
     return st;
 }
 
-static Status find_detached(Ctx *ctx, Archiver *archiver, bool *out)
+static Status find_attachment(Ctx *ctx, Archiver *archiver, ArchiverAttachment *out)
 {
-    if (!archiver->options.is_detached)
-        return attachment_is_detached(ctx, archiver->storage, out);
-    *out = archiver->options.is_detached(archiver->options.arg);
-    return OK;
+    bool is_detached = false;
+
+    if (archiver->options.attachment) {
+        *out = archiver->options.attachment(archiver->options.arg);
+        return OK;
+    }
+    Status st = attachment_is_detached(ctx, archiver->storage, &is_detached);
+    *out = is_detached ? ARCHIVER_DETACHED : ARCHIVER_ATTACHED;
+    return st;
 }
 
-static Status stay_detached(Ctx *ctx, Archiver *archiver)
+/* A part of the log would be useless, so all of it goes. Attaching then takes a backup. */
+static void limit_detached_log(Archiver *archiver)
 {
     RetentionStatus retention;
-    Timestamp held_ts;
 
-    replication_link_set_state(archiver->link, "detached", false);
     retention_status(archiver->storage, &retention);
-    if (retention.bytes <= DETACHED_BYTES_MAX)
-        return OK;
-    return retention_hold(ctx, archiver->storage, ARCHIVE_SLOT,
-                          storage_synced_ts(archiver->storage), &held_ts);
+    if (retention.bytes > DETACHED_BYTES_MAX ||
+        node_retention(archiver->node)->wait == ERASE_LOG_READER)
+        (void)retention_release(archiver->storage, ARCHIVE_SLOT);
 }
 
 static bool is_starting(Archiver *archiver)
@@ -482,13 +536,18 @@ static bool is_starting(Archiver *archiver)
 static Status run_round(Ctx *ctx, Archiver *archiver)
 {
     Status st = OK;
-    bool uploads = !node_is_replica(archiver->node), is_detached = false;
+    bool uploads = !node_is_replica(archiver->node);
+    ArchiverAttachment attachment;
 
     scope_reset(archiver->scratch);
-    TRY(find_detached(ctx, archiver, &is_detached));
-    archiver->is_lacking = uploads && !is_detached;
-    if (is_detached)
-        return stay_detached(ctx, archiver);
+    TRY(find_attachment(ctx, archiver, &attachment));
+    archiver->is_lacking = uploads && attachment == ARCHIVER_ATTACHED;
+    if (attachment == ARCHIVER_DETACHED)
+        limit_detached_log(archiver);
+    if (attachment != ARCHIVER_ATTACHED) {
+        replication_link_set_state(archiver->link, "detached", false);
+        goto done;
+    }
     if (uploads && is_starting(archiver))
         TRY(archiver_check_owner(ctx, archiver->repository->store->location, archiver->storage));
     if (!archiver->cursor)
@@ -501,7 +560,8 @@ static Status run_round(Ctx *ctx, Archiver *archiver)
     archiver->is_lacking = false;
     if (uploads)
         TRY(check_repository(ctx, archiver));
-    replication_link_set_state(archiver->link, uploads ? "archiving" : "following", uploads);
+    if (!uploads || !archiver->is_replaced)
+        replication_link_set_state(archiver->link, uploads ? "archiving" : "following", uploads);
 done:
     return st;
 }

@@ -16,6 +16,7 @@
 #include "session/security/residency.h"
 #include "shard/backup/cluster_backup.h"
 #include "shard/follow/follow.h"
+#include "storage/export/attachment.h"
 #include "storage/export/cursor.h"
 #include "storage/export/retention.h"
 #include "storage/replica/replica.h"
@@ -99,6 +100,7 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
     Status st = OK;
     ShardService *shards = server_shards(sender->conn->loop->server);
     Timestamp held_ts;
+    bool is_detached = false;
 
     if (sender->checkpoint)
         return fail_command(ctx);
@@ -112,6 +114,9 @@ static Status run_checkpoint(Ctx *ctx, Sender *sender, const uint64_t *args)
     TRY(shard_backup_open(ctx, sender->checkpoint, shards, sender->conn->loop->server->node,
                           sender->may_be_partial, &sender->parts));
     sender->source = sender->parts.all.data[0];
+    TRY(attachment_is_detached(ctx, sender->storage, &is_detached));
+    if (is_detached)
+        wire_parameter(&sender->conn->out, REPLICATION_DETACHED, "on");
     if (args[0] == 0)
         atomic_store(&sender->conn->loop->server->backup_s, clock_wall_us() / 1000000);
     TRY(run_part(ctx, sender, &(uint64_t){0}));
@@ -235,6 +240,24 @@ static Status run_verify(Ctx *ctx, Sender *sender, const uint64_t *args)
              commit_time_text(limit).text);
     if (args[2] > storage_durable_ts(sender->storage))
         FAIL(ctx, E_CANNOT_CONNECT_NOW, "the standby is ahead of the server that it follows");
+done:
+    return st;
+}
+
+static Status run_admit(Ctx *ctx, Sender *sender, const uint64_t *args)
+{
+    Status st = OK;
+    StrBuf *out = &sender->conn->out;
+    TimelineHistory history;
+
+    TRY(run_verify(ctx, sender, args));
+    TRY(timeline_read(ctx, sender->scratch, sender->storage, &history));
+    if (!node_replication(sender->conn->loop->server->node)->is_standby ||
+        timeline_current(&history)->id != args[1])
+        goto done;
+    size_t start = wire_begin(out, 'd');
+    bytes_put_u8(out, 1);
+    wire_end(out, start);
 done:
     return st;
 }
@@ -423,7 +446,7 @@ static const struct {
     uint32_t args_count;
     Status (*run)(Ctx *ctx, Sender *sender, const uint64_t *args);
 } commands[] = {
-    {COMMAND_VERIFY, 3, run_verify},   {COMMAND_CHECKPOINT, 1, run_checkpoint},
+    {COMMAND_VERIFY, 3, run_admit},    {COMMAND_CHECKPOINT, 1, run_checkpoint},
     {COMMAND_KEEP, 0, run_keep},       {COMMAND_HASH, 1, run_hash},
     {COMMAND_FETCH, 3, run_fetch},     {COMMAND_STREAM, 4, run_stream},
     {COMMAND_PART, 1, run_part},       {COMMAND_RELEASE, 1, run_release},
