@@ -141,7 +141,8 @@ static Fixture *set_up(uint64_t seed, size_t cache_bytes)
     self->store = (RosStore){.files = files_os(),
                              .dir = self->dir,
                              .cache = column_cache_new(cache_bytes),
-                             .keeper = row_file_keeper_new(NULL), .group_bytes_max = UINT64_MAX};
+                             .keeper = row_file_keeper_new(NULL),
+                             .group_bytes_max = UINT64_MAX};
     self->root = scope;
     make_keys(self, key_lengths[seed % ARRAY_COUNT(key_lengths)]);
     make_rows(self, row_lengths[seed % ARRAY_COUNT(row_lengths)], vectors);
