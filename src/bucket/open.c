@@ -173,6 +173,9 @@ static Status refuse_second_database(Ctx *ctx, const Opening *self)
     error_raise(ctx, E_DUPLICATE_FILE,
                 "data directory \"%s\" holds a database, and so does branch \"%s\"",
                 self->bucket->options.dir, self->branch->name);
+    if (bucket_files_table_bytes(self->bucket->options.dir))
+        error_detail(ctx, "The directory has used an object store, but its file \"" BUCKET_DIR
+                          "/state\" is missing.");
     error_hint(ctx,
                "Open the branch with an empty directory, or move this one to an unused location.");
     return E_DUPLICATE_FILE;
