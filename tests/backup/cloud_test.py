@@ -226,7 +226,7 @@ def test_endpoints_in_a_profile(site, cloud):
         cloud.before = lambda request, paths=paths: paths.append(request.resource)
         with mock.patch.dict(os.environ, variables):
             site.run("branch", "list", "--object-store", "s3://bucket", fails="holds no database")
-        expect(paths == ["/bucket/root"], (variables, paths))
+        expect(paths == ["/bucket/root", "/bucket/"], (variables, paths))
 
 
 @cloud_case

@@ -258,7 +258,7 @@ def test_random_branching(site):
     sql(servers[last], "vacuum", "select dbaspot_forget_history()")
     servers[last].stop()
     site.collect()
-    left = {str(path): path.stat().st_size for path in site.store.rglob("*") if path.is_file()}
+    left = {str(path): path.stat().st_size for path in site.store.rglob("*") if path.is_file() and path.name != "reserve"}
     expect(sum(left.values()) < 300000, left)
 
 

@@ -54,9 +54,15 @@ def test_a_device_error_falls_back(program):
 def test_a_dead_device_is_retired(program):
     """719 is CUDA_ERROR_LAUNCH_FAILED, after which every call fails."""
     with stub_server(program, STUB_FAILS="719") as (_, client):
-        suites.run_queries(client, 300)
-        equal(client.rows("SELECT in_use, launches, device_fallbacks, used_bytes FROM dbaspot.devices WHERE backend = 'cuda'"),
-              [["f", "1", "1", "0"]])
+        client.rows(suites.TABLES.format(rows=300))
+        launches = set()
+        for sql in suites.QUERIES:
+            expect(suites.compare(client, sql)[0] != "error", sql)
+            (state, count, failures, used), = client.rows(
+                "SELECT in_use, launches, device_fallbacks, used_bytes FROM dbaspot.devices WHERE backend = 'cuda'")
+            equal([state, failures, used], ["f", count, "0"])
+            launches.add(count)
+        expect(len(launches) == 1 and launches != {"0"}, f"launches after the first query: {launches}")
 
 
 if __name__ == "__main__":
