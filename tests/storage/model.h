@@ -89,6 +89,8 @@ void close_snapshots(void);
 void expect_row(uint32_t key, uint32_t value, Str row);
 const uint32_t *sorted_keys(void);
 void read_something(void);
+/* Enough of them to make filters of the keys in tier 3. */
+void read_many_keys(void);
 void ask_newest(void);
 void ask_newer(void);
 void expect_everything(void);

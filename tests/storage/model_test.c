@@ -13,7 +13,7 @@
 
 #include "storage/rowfile/row_file.h"
 
-static uint64_t row_file_reads;
+static uint64_t row_file_reads, store_skips;
 
 /* Scans remember the run, and must still see what is written into it and what old snapshots had. */
 static void delete_run(void)
@@ -35,6 +35,7 @@ static void build_row_files(void)
     const RosTable *table = manifest_table(manifest, RELATION);
 
     row_file_reads += model.storage->ros.counters.row_file_reads;
+    store_skips += model.storage->ros.counters.store_skips;
     for (uint32_t i = 0; table && i < table->segments_count; i++) {
         RosFile *file = table->segments[i].file;
         RowFileState absent = ROW_FILE_ABSENT;
@@ -62,6 +63,8 @@ static void step(void)
         toggle_snapshot();
     else if (kind < 645)
         build_row_files();
+    else if (kind < 655)
+        read_many_keys();
     else if (kind < 930)
         read_something();
     else if (kind < 950)
@@ -120,7 +123,8 @@ static void histories_agree_with_the_model(void **state)
     }
     for (uint64_t i = 1; i <= runs; i++)
         run(i + (base ? strtoull(base, NULL, 10) : 0), getenv("SOAK") ? 2500 : 1500);
-    assert_true(seed || (refusals > 0 && loads > 0 && gathers > 0 && row_file_reads > 0));
+    assert_true(seed || (refusals > 0 && loads > 0 && gathers > 0 && row_file_reads > 0 &&
+                         store_skips > 0));
 }
 
 static void a_new_database_survives_a_power_failure(void **state)

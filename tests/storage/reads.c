@@ -298,6 +298,16 @@ void read_something(void)
     set_horizon();
 }
 
+void read_many_keys(void)
+{
+    Snapshot snapshot = {.read_ts = storage_installed_ts(model.storage)};
+
+    snapshot.view = storage_view_pin(model.storage);
+    for (uint32_t i = 0; i < 1000; i++)
+        (void)went_well(read_key(&snapshot));
+    storage_view_unpin(snapshot.view);
+}
+
 void ask_newest(void)
 {
     uint32_t key = below(KEYS);

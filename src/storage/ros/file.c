@@ -62,6 +62,7 @@ RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
     file->is_bloom_sound = scope_new_array(scope, _Atomic bool, slots_count);
     file->news = scope_new_array(scope, GroupNews, spec->groups_count);
     file->dense = scope_new_array(scope, DenseKeys, spec->groups_count);
+    file->stored_keys = scope_new_array(scope, StoredKeys, spec->groups_count);
     mutex_init(&file->opening);
     mutex_init(&file->ann_mutex);
     return file;
@@ -92,9 +93,11 @@ void ros_file_unref(RosFile *file)
         return;
     column_cache_forget(file->store->cache, file->slots,
                         file->groups_count * (file->schema.columns_count + 1));
-    for (uint32_t i = 0; i < file->groups_count; i++)
+    for (uint32_t i = 0; i < file->groups_count; i++) {
         column_cache_forget(file->store->cache, file->news[i].slots,
                             ARRAY_COUNT(file->news[i].slots));
+        column_cache_forget(file->store->cache, &file->stored_keys[i].slot, 1);
+    }
     ann_files_close(file);
     row_file_close(file);
     file_close(file->file);

@@ -16,7 +16,8 @@
 typedef struct RosCounters {
     _Atomic uint64_t row_file_bytes;
     _Atomic uint64_t row_file_reads, row_file_read_bytes;
-    _Atomic uint64_t page_reads; /* of a column's single pages, for few rows */
+    _Atomic uint64_t page_reads;  /* of a column's single pages, for few rows */
+    _Atomic uint64_t store_skips; /* lookups that a filter has kept from tier 3 */
 } RosCounters;
 
 /* Where the files lie, and what they share. */
@@ -55,6 +56,14 @@ typedef struct GroupNews {
     _Atomic bool busy;       /* somebody does; he owns `ts` */
     Timestamp ts;            /* of the latest */
 } GroupNews;
+
+/* The filter of a row group's keys in tier 3 (table/stored_keys.h). */
+typedef struct StoredKeys {
+    CacheSlot slot;
+    _Atomic uint32_t lookups; /* that no filter has served since the last was made */
+    _Atomic uint32_t price;   /* of making that one, in lookups */
+    _Atomic bool is_busy;
+} StoredKeys;
 
 typedef enum RowFileState {
     ROW_FILE_ABSENT,
@@ -96,6 +105,7 @@ typedef struct RosFile {
     _Atomic bool *is_bloom_sound; /* by slot: its checksum has been tested */
     GroupNews *news;              /* by group */
     DenseKeys *dense;             /* by group */
+    StoredKeys *stored_keys;      /* by group */
     Mutex opening;
     _Atomic(ParquetFile *) parquet; /* NULL: not opened yet */
     File *file;

@@ -5,6 +5,7 @@
 // search ends there, also at a tombstone. Any thread.
 #include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
+#include "storage/table/stored_keys.h"
 #include "storage/table/table_int.h"
 
 /* What the delta store says of a key. */
@@ -48,6 +49,16 @@ static Found find_in_delta(const Snapshot *snapshot, const KeyPlace *at, Timesta
     }
     found.ask_wos = view_asks_wos(view, found.floor);
     return found;
+}
+
+/* Clears where->ask_wos if tier 3 is known to lack the key. */
+static Status filter_wos(Ctx *ctx, const Snapshot *snapshot, Str key, Found *where)
+{
+    if (!where->ask_wos || !where->file || snapshot->manifest || snapshot->no_fast_paths)
+        return OK;
+    return stored_keys_ask(ctx,
+                           &(StoredKeysQuestion){snapshot->view, where->file, key, where->floor},
+                           &where->ask_wos);
 }
 
 static Status get_from_file(Ctx *ctx, Scope *scope, RosFile *file, Str key, Str *row, bool *found)
@@ -170,6 +181,7 @@ Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *a
         *row = delta_version_row(newest.version);
         goto done;
     }
+    TRY(filter_wos(ctx, snapshot, at->key, &newest));
     if (newest.ask_wos || newest.file)
         TRY(get_stored(ctx, scope, read, at, &newest, row, found));
     *file = newest.file;
@@ -218,6 +230,7 @@ Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Times
     *live = found.version && !delta_version_is_tombstone(found.version);
     if (found.version)
         goto done;
+    TRY(filter_wos(ctx, &snapshot, at->key, &found));
     if (found.ask_wos) {
         TRY(wos_newest(ctx, view->wos, at->relation, at->key, newest, live));
         if (*newest > found.floor)
