@@ -295,10 +295,11 @@ def test_storage_figures_move(program):
         left &= change("VACUUM; INSERT INTO t VALUES (0, 'a'); CHECKPOINT;",
                        "files", "file_bytes", "row_store_bytes", "flushes", "moves", "generations")
         left &= change("SELECT count(b) FROM t; SELECT count(b) FROM t;",
-                       "cache_bytes", "cache_hits", "cache_misses")
+                       "cache_bytes", "cache_hits", "cache_misses", "cache_loads")
         left &= change("INSERT INTO t SELECT i, repeat(md5(i::text), 999) FROM generate_series(-999, -1) i;",
                        "log_bytes")
-        expect(not left, left)
+        # These need a table that is larger than the cache, as in server/large_table.
+        expect(left == {"cache_evictions", "page_reads", "row_file_bytes", "row_file_reads", "row_file_read_bytes"}, left)
 
 
 def test_rows_by_tier(program):

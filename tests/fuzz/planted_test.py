@@ -42,8 +42,8 @@ BUGS = {
         "src/capi/arrow/arrow_import.c", "if (*begin < 0 || *end < *begin)", "if (*begin < 0)"),
     "storage_parquet_parquet_fuzz": (
         "a code may lie outside the dictionary",
-        "src/storage/parquet/values.c", "if (count && max >= codes_count)",
-        "if (count && max == UINT32_MAX)"),
+        "src/storage/parquet/values.c", "greatest_code(out, count) >= codes_count)",
+        "greatest_code(out, count) == UINT32_MAX)"),
     "storage_wal_recover_fuzz": (
         "a record may end beyond its segment",
         "src/storage/wal/record.c", "|| header->length > size ||", "||"),

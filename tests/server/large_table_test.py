@@ -86,6 +86,7 @@ def test_a_repeated_scan_keeps_what_fits(program):
             for _ in range(6):
                 scan(last)
             expect(growth(client, lambda: scan(last), "cache_misses") == [0], "a new working set is not admitted")
+            expect(figures(client, "cache_evictions")[0] > 0, "it has displaced nothing")
             expect(not row_files(server), "scans have built row files")
 
 
