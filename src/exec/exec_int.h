@@ -76,7 +76,8 @@ struct Query {
     Producer *producer;              /* that runs it; NULL: it runs to its end */
     Query *sharing;                  /* keeps its uncorrelated subqueries; NULL: it does */
     uint64_t rows_modified;
-    Mutex lock; /* of the two below, which any worker may add to */
+    _Atomic uint64_t spilled_bytes; /* before compression */
+    Mutex lock;                     /* of the two below, which any worker may add to */
     SharedSubquery *subqueries;
     struct VirtualRows *virtual_rows; /* of system views, for subqueries that run again and again */
     _Atomic bool failed;              /* a worker met an error: the others stop */
@@ -202,6 +203,9 @@ Pipeline *step_pipeline(const Step *step);
 /* For the SourceOps of a source that one thread reads from beginning to end. */
 Status source_one_morsel(Query *query, Source *source, uint32_t *morsels);
 Status source_begin_nothing(Worker *worker, Source *source, uint32_t morsel, void **state);
+/* A pipeline for a step that runs it itself, any number of times. */
+Pipeline *pipeline_new(Query *query, Source *source, Stage *first);
+Status pipeline_run_again(Pipeline *pipeline);
 /* Adds a step that runs the source into the stages from `first`. */
 Pipeline *pipeline_add(Query *query, Source *source, Stage *first);
 void query_add_step(Query *query, Status (*run)(Query *query, void *arg), void *arg);

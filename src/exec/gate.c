@@ -311,7 +311,6 @@ static Status run_caller(Worker *worker, Ordered *ordered)
         st = caller_turn_locked(worker, ordered);
     if (st != OK)
         atomic_store(&pipeline->query->failed, true);
-    atomic_store(&pipeline->stop, true);
     condition_broadcast(&ordered->changed);
     mutex_unlock(&ordered->lock);
     return st;

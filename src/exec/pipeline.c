@@ -225,15 +225,28 @@ static uint64_t add_weight(Query *query, const Stage *stage)
     return weight;
 }
 
-Pipeline *pipeline_add(Query *query, Source *source, Stage *first)
+Pipeline *pipeline_new(Query *query, Source *source, Stage *first)
 {
     Pipeline *pipeline = scope_new(query->scope, Pipeline);
 
     pipeline->query = query;
     pipeline->source = source;
     pipeline->first = first;
-    pipeline->weight = add_weight(query, first);
     pipeline->states = scope_new_array(query->scope, void *, query->workers_max);
+    return pipeline;
+}
+
+Status pipeline_run_again(Pipeline *pipeline)
+{
+    pipeline->morsel_next = 0;
+    return pipeline_run(pipeline->query, pipeline);
+}
+
+Pipeline *pipeline_add(Query *query, Source *source, Stage *first)
+{
+    Pipeline *pipeline = pipeline_new(query, source, first);
+
+    pipeline->weight = add_weight(query, first);
     query_add_step(query, pipeline_run, pipeline);
     return pipeline;
 }

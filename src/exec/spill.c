@@ -2,7 +2,8 @@
 //
 // A record: lengths of the key and of all string bytes, the key, the tuple as it lies in memory,
 // then the bytes of its long strings in field order. Pointers are set anew when it is read. Records
-// are gathered into blocks, which are compressed, each behind its two lengths.
+// are gathered into blocks, each behind its two lengths. Blocks are compressed once the query has
+// spilled so much that its files are likely to leave the page cache.
 #include "exec/spill.h"
 
 #include "base/compress.h"
@@ -16,13 +17,16 @@
 #define SPILL_BYTES_MIN ((size_t)256 << 10)
 /* While memory is short an operator may use so many times less. */
 #define SHORT_SHARE     8
+/* So many times work_mem are written without compression, which costs more than the writing. */
+#define PLAIN_WORK_MEMS 4
 
 struct SpillFile {
     const TupleLayout *layout;
+    Query *query;
     File *file;
     QuotaSpill quota;
     StrBuf buffer; /* writing: what is not written yet; reading: bytes from `at` on */
-    uint64_t bytes;
+    uint64_t bytes, plain_bytes;
     uint64_t rows;
     uint64_t read_at; /* of the file: behind the buffer */
     size_t at;        /* in the buffer */
@@ -82,6 +86,7 @@ Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, 
     SpillFile *file = scope_new(scope, SpillFile);
 
     file->layout = layout;
+    file->query = worker->query;
     file->quota = quota_spill_open(worker->query->env->quota);
     strbuf_init(&file->buffer);
     scope_defer(scope, close_file, file);
@@ -103,12 +108,14 @@ static Status flush(Ctx *ctx, SpillFile *file)
     Status st = OK;
     Str block = strbuf_str(&file->buffer);
     char *packed = mem_try_alloc(sizeof(BlockHead) + compress_bound(COMPRESSION_LZ4, block.len));
-    size_t bytes;
+    uint64_t before = atomic_fetch_add(&file->query->spilled_bytes, block.len);
+    size_t bytes = block.len;
 
     if (!packed)
         FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
     TRY(ctx_check_cancel(ctx));
-    TRY(compress_block(ctx, COMPRESSION_LZ4, 0, block, packed + sizeof(BlockHead), &bytes));
+    if (before / PLAIN_WORK_MEMS >= file->query->env->work_mem)
+        TRY(compress_block(ctx, COMPRESSION_LZ4, 0, block, packed + sizeof(BlockHead), &bytes));
     if (bytes >= block.len) {
         bytes = block.len;
         memcpy(packed + sizeof(BlockHead), block.ptr, bytes);
@@ -118,6 +125,7 @@ static Status flush(Ctx *ctx, SpillFile *file)
     TRY(quota_spill_grow(ctx, &file->quota, sizeof head + bytes));
     TRY(file_write(ctx, file->file, packed, sizeof head + bytes, file->bytes));
     file->bytes += sizeof head + bytes;
+    file->plain_bytes += block.len;
     strbuf_clear(&file->buffer);
 done:
     mem_free(packed);
@@ -165,6 +173,11 @@ done:
 uint64_t spill_rows(const SpillFile *file)
 {
     return file->rows;
+}
+
+uint64_t spill_plain_bytes(const SpillFile *file)
+{
+    return file->plain_bytes;
 }
 
 // --- reading ------------------------------------------------------------------------------------

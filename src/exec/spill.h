@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tuples in compressed temporary files: what sorts, hash joins and aggregations write when they
+// Tuples in temporary files: what sorts, hash joins and aggregations write when they
 // pass their memory. A file has no name any more when it is first written, so nothing is left
 // behind by a crash. Written by one thread, then read by one thread.
 #ifndef DBASPOT_EXEC_SPILL_H
@@ -30,6 +30,8 @@ Status spill_finish(Ctx *ctx, SpillFile *file);
 /* Now instead of with its scope. */
 void spill_close(SpillFile *file);
 uint64_t spill_rows(const SpillFile *file);
+/* Of a finished file, before compression. */
+uint64_t spill_plain_bytes(const SpillFile *file);
 
 /* Reads from the start. The tuple and its strings go into `into` (same layout), *key lives until
    the next call; *found false at the end. */

@@ -15,7 +15,6 @@
 
 typedef struct BuildState {
     KeyEval keys;
-    Scope *scope; /* of the tuples */
     TupleBuffer tuples, nulls;
     KeySpan span;
     Vector *columns;
@@ -98,31 +97,14 @@ static Status build_open(Worker *worker, Stage *stage, void **out)
     BuildState *state = scope_new(worker->scope, BuildState);
 
     TRY(key_eval_new(worker, self, true, &state->keys));
-    state->scope = scope_open(worker->scope, "hash build");
     state->span = KEY_SPAN_NONE;
-    tuple_buffer_init(&state->tuples, state->scope, &self->table.layout);
+    tuple_buffer_init(&state->tuples, scope_open(worker->scope, "hash build"), &self->table.layout);
     tuple_buffer_init(&state->nulls, worker->scope, &self->table.layout);
     state->columns = scope_new_array(worker->scope, Vector, self->table.layout.fields_count + 1);
     state->found = scope_new_scratch(worker->scope, Tuple, BATCH_ROWS_MAX);
     self->table.buffers[worker->id] = &state->tuples;
     self->table.nulls[worker->id] = &state->nulls;
     *out = state;
-done:
-    return st;
-}
-
-/* Beyond the memory: to files, and all workers from now on. */
-static Status maybe_spill(Worker *worker, HashJoin *self, BuildState *state)
-{
-    Status st = OK;
-
-    if (!self->can_spill ||
-        (!hash_join_spilled(self) && state->tuples.bytes <= spill_threshold(worker->query)))
-        goto done;
-    atomic_store(&self->spilled, true);
-    TRY(hash_spill_build(worker, self, &state->tuples));
-    scope_reset(state->scope);
-    tuple_buffer_init(&state->tuples, state->scope, &self->table.layout);
 done:
     return st;
 }
@@ -160,8 +142,11 @@ static Status build_push(Worker *worker, Stage *stage, void *arg, const Batch *i
     }
     if (self->notes_span)
         key_span_note(&state->span, &keys->columns[0], keys->rows, keys->count);
+    if (hash_join_spilled(self))
+        TRY(hash_spill_build_rows(worker, self, &all, keys));
     TRY(add_tuples(worker, state, &all));
-    TRY(maybe_spill(worker, self, state));
+    if (self->spill.workers)
+        TRY(hash_spill_if_full(worker, self));
     if (keys->null_count == 0 || !(self->rest_unmatched || self->null_aware))
         goto done;
     if (self->null_simple && state->nulls.count)
@@ -196,15 +181,10 @@ static Status make_table(Query *query, HashJoin *self)
     Status st = OK;
 
     self->table.span = whole_span(query, self);
-    for (uint32_t i = 0; hash_join_spilled(self) && i < query->workers_max; i++) {
-        BuildState *state = stage_state(&self->build, i);
-        if (state == NULL)
-            continue;
-        TRY(hash_spill_build(query->workers[i], self, &state->tuples));
-        tuple_buffer_init(&state->tuples, state->scope, &self->table.layout);
-        TRY(spill_set_finish(query->ctx, &self->build_sets[i]));
-    }
-    TRY(hash_table_link(query, query->scope, &self->table));
+    if (hash_join_spilled(self))
+        TRY(hash_spill_end_build(query, self));
+    TRY(hash_table_link(query, hash_join_spilled(self) ? self->spill.table_scope : query->scope,
+                        &self->table));
     self->any_null = self->table.null_count > 0;
     self->any_rows = self->any_null || self->table.count > 0 || hash_join_spilled(self);
 done:
@@ -316,24 +296,10 @@ static void init_kind(HashJoin *self)
 
 /* NOT IN looks at all of the build side's NULLs at once: if it matters more than whether there are
    any, it stays in memory. */
-static void init_spilling(Query *query, HashJoin *self)
+static bool can_spill(const Query *query, const HashJoin *self)
 {
-    uint32_t columns = self->probe_plan->columns_count;
-
-    self->can_spill = spill_is_possible(query) && !self->plan->join.keeps_order &&
-                      (!self->null_aware || self->null_simple);
-    if (!self->can_spill)
-        return;
-    SqlType *types = scope_new_array(query->scope, SqlType, columns + 1);
-    for (uint32_t i = 0; i < columns; i++)
-        types[i] = self->probe_plan->columns[i].type;
-    tuple_layout_init(&self->probe_layout, query->scope, types, columns, 0, 0);
-    self->build_sets = scope_new_array(query->scope, SpillSet, query->workers_max);
-    self->probe_sets = scope_new_array(query->scope, SpillSet, query->workers_max);
-    for (uint32_t i = 0; i < query->workers_max; i++) {
-        self->build_sets[i].layout = &self->table.layout;
-        self->probe_sets[i].layout = &self->probe_layout;
-    }
+    return spill_is_possible(query) && !self->plan->join.keeps_order &&
+           (!self->null_aware || self->null_simple);
 }
 
 #define EARLY_END_ROWS_MAX 4096 /* more would make the workers contend for the counter */
@@ -374,7 +340,8 @@ Status build_hash_join(Query *query, const Plan *plan, Stage *to)
     self->table.buffers = scope_new_array(query->scope, TupleBuffer *, query->workers_max);
     self->table.nulls = scope_new_array(query->scope, TupleBuffer *, query->workers_max);
     self->null_simple = self->null_aware && self->keys_count == 1 && plan->join.residual.count == 0;
-    init_spilling(query, self);
+    if (can_spill(query, self))
+        hash_spill_init(query, self);
     self->rest = (Source){.ops = &hash_rest_ops, .cheap = true};
     TRY(build_plan(query, self->build_plan,
                    stage_init(query, &self->build, &hash_build_ops, NULL, false)));
@@ -387,7 +354,7 @@ Status build_hash_join(Query *query, const Plan *plan, Stage *to)
     TRY(build_plan(query, self->probe_plan,
                    stage_init(query, &self->probe, &hash_probe_ops, to, false)));
     steps->behind = query->steps_end;
-    if (self->can_spill)
+    if (self->spill.workers)
         query_add_step(query, hash_join_replay, self);
     if (self->mark_build)
         pipeline_add(query, &self->rest, to);

@@ -463,16 +463,20 @@ done:
     return st;
 }
 
-Status hash_probe_batch(Worker *worker, Stage *stage, void *arg, const Batch *in)
+static Status probe_batch(Worker *worker, Stage *stage, void *arg, const Batch *in)
 {
     Status st = OK;
     ProbeState *state = arg;
     HashJoin *self = state->self;
+    Batch resident;
 
     TRY(key_eval_run(worker, self, &state->keys, in));
-    if (hash_join_spilled(self) && !self->replaying) {
-        TRY(hash_spill_probe(worker, self, in, state->keys.hashes));
-        goto done;
+    if (hash_join_spilled(self) && !self->spill.is_replaying) {
+        TRY(hash_spill_probe_rows(worker, self, in, &state->keys, &resident));
+        in = &resident;
+        if (in->rows_count == 0)
+            goto done;
+        TRY(key_eval_run(worker, self, &state->keys, in));
     }
     memset(state->matched, 0, in->rows_count);
     TRY(only_marks_build(state) ? mark_chains(state) : walk_chains(state, in));
@@ -495,7 +499,7 @@ static Status probe_push(Worker *worker, Stage *stage, void *arg, const Batch *i
         atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
         return OK;
     }
-    return hash_probe_batch(worker, stage, arg, in);
+    return probe_batch(worker, stage, arg, in);
 }
 
 const StageOps hash_probe_ops = {.name = "hash probe", .open = probe_open, .push = probe_push};

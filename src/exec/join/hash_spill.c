@@ -1,192 +1,212 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A hash join whose build side passes its memory: both sides are written to files by partition of
-// the hash, each worker its own. When the probe side has ended, the caller takes partition by
-// partition: its build tuples become the table, its probe rows are pushed through the probe stage
-// again. Build tuples with NULL keys stay in memory; the rest's own pipeline reads them at the end.
+// Writing a hash join's partitions to files; see hash_spill.h. Each worker has its own files and
+// its own Bloom filter. Rows with a NULL key match nothing, and are never spilled.
 #include "exec/join/hash_join.h"
 
-Status hash_spill_build(Worker *worker, HashJoin *self, TupleBuffer *tuples)
-{
-    Status st = OK;
-    SpillSet *set = &self->build_sets[worker->id];
+#include "base/scratch.h"
 
-    for (TupleChunk *chunk = tuples->first; chunk; chunk = chunk->next) {
-        Tuple tuple = chunk->tuples;
-        for (uint32_t i = 0; i < chunk->count; i++, tuple += self->table.layout.tuple_bytes)
-            TRY(spill_set_write(worker, set, spill_partition(build_tuple(tuple)->hash), tuple));
+/* Of a worker's memory. The number of keys is not known yet, so the filter is folded later. */
+#define BLOOM_SHARE         8
+#define BLOOM_KEYS_PER_WORD 4
+
+void hash_spill_init(Query *query, HashJoin *self)
+{
+    HashSpill *spill = &self->spill;
+    uint32_t columns = self->probe_plan->columns_count;
+    SqlType *types = scope_new_array(query->scope, SqlType, columns + 1);
+
+    for (uint32_t i = 0; i < columns; i++)
+        types[i] = self->probe_plan->columns[i].type;
+    tuple_layout_init(&spill->probe_layout, query->scope, types, columns, 0, 0);
+    spill->resident = SPILL_PARTITIONS;
+    spill->workers = scope_new_array(query->scope, WorkerSpill, query->workers_max);
+    for (uint32_t i = 0; i < query->workers_max; i++) {
+        spill->workers[i].build.layout = &self->table.layout;
+        spill->workers[i].probe.layout = &spill->probe_layout;
+        spill->workers[i].resident = SPILL_PARTITIONS;
     }
-done:
-    return st;
 }
 
-Status hash_spill_probe(Worker *worker, HashJoin *self, const Batch *in, const uint64_t *hashes)
+/* Copies of the rows as tuples, which last as long as the batch. */
+static Status make_tuples(Worker *worker, const TupleLayout *layout, const Batch *in,
+                          TupleRows *rows)
 {
-    Status st = OK;
-    Tuple *tuples = scope_new_array(worker->batch, Tuple, in->rows_count);
-    uint32_t *all = scope_new_array(worker->batch, uint32_t, in->rows_count);
-    TupleRows rows = {.tuples = tuples, .rows = all, .count = in->rows_count};
     TupleBuffer scratch;
 
-    for (uint32_t row = 0; row < in->rows_count; row++)
-        all[row] = row;
-    tuple_buffer_init(&scratch, worker->batch, &self->probe_layout);
-    TRY(tuple_buffer_append(worker->ctx, &scratch, in, &rows));
-    for (uint32_t row = 0; row < in->rows_count; row++)
-        TRY(spill_set_write(worker, &self->probe_sets[worker->id], spill_partition(hashes[row]),
-                            tuples[row]));
+    rows->tuples = scope_new_scratch(worker->batch, Tuple, in->rows_count);
+    tuple_buffer_init(&scratch, worker->batch, layout);
+    return tuple_buffer_append(worker->ctx, &scratch, in, rows);
+}
+
+/* --- the build side --------------------------------------------------------------------------- */
+
+static Status open_bloom(Worker *worker, HashBloom *bloom)
+{
+    uint64_t words = 1;
+
+    while (2 * words * sizeof *bloom->words <= spill_threshold(worker->query) / BLOOM_SHARE)
+        words *= 2;
+    bloom->mask = words - 1;
+    return hash_slots_alloc(worker->ctx, worker->scope, words, &bloom->words);
+}
+
+static Status write_tuple(Worker *worker, WorkerSpill *own, Tuple tuple, uint64_t hash)
+{
+    BuildTuple *header = build_tuple(tuple);
+
+    header->next = NULL; /* compresses better than what the memory held */
+    header->hash = hash;
+    header->matched = 0;
+    own->bloom.words[hash & own->bloom.mask] |= hash_bloom_bits(hash);
+    return spill_set_write(worker, &own->build, spill_partition(hash), tuple);
+}
+
+/* Of the worker's tuples, only those of the first `resident` partitions stay in memory. */
+static Status evict(Worker *worker, HashJoin *self, uint32_t resident)
+{
+    Status st = OK;
+    WorkerSpill *own = &self->spill.workers[worker->id];
+    TupleBuffer *tuples = self->table.buffers[worker->id], all = *tuples;
+    Tuple copy;
+
+    if (own->resident == resident)
+        return OK;
+    own->resident = resident;
+    tuple_buffer_init(tuples, scope_open(worker->scope, "hash build"), all.layout);
+    if (!own->bloom.words)
+        TRY(open_bloom(worker, &own->bloom));
+    for (const TupleChunk *chunk = all.first; chunk; chunk = chunk->next) {
+        Tuple tuple = chunk->tuples;
+
+        for (uint32_t i = 0; i < chunk->count; i++, tuple += all.layout->tuple_bytes) {
+            uint64_t hash = build_tuple(tuple)->hash;
+
+            if (spill_partition(hash) < resident)
+                TRY(tuple_buffer_copy(worker->ctx, tuples, tuple, &copy));
+            else
+                TRY(write_tuple(worker, own, tuple, hash));
+        }
+    }
+done:
+    scope_close(all.scope);
+    return st;
+}
+
+Status hash_spill_if_full(Worker *worker, HashJoin *self)
+{
+    HashSpill *spill = &self->spill;
+    uint32_t resident = spill->workers[worker->id].resident;
+
+    if (self->table.buffers[worker->id]->bytes > spill_threshold(worker->query)) {
+        spill->is_spilled = true;
+        /* If this fails, another worker has lowered it. */
+        atomic_compare_exchange_strong(&spill->resident, &resident, resident / 2);
+    }
+    return evict(worker, self, spill->resident);
+}
+
+Status hash_spill_build_rows(Worker *worker, HashJoin *self, const Batch *in, KeyEval *keys)
+{
+    Status st = OK;
+    WorkerSpill *own = &self->spill.workers[worker->id];
+    uint32_t *leaving = scope_new_scratch(worker->batch, uint32_t, in->rows_count);
+    TupleRows rows = {.rows = leaving};
+    uint32_t staying = 0;
+
+    for (uint32_t i = 0; i < keys->count; i++) {
+        uint32_t row = keys->rows[i];
+        bool stays = spill_partition(keys->hashes[row]) < own->resident;
+
+        keys->rows[staying] = leaving[rows.count] = row;
+        staying += stays;
+        rows.count += !stays;
+    }
+    keys->count = staying;
+    TRY(make_tuples(worker, &self->table.layout, in, &rows));
+    for (uint32_t i = 0; i < rows.count; i++)
+        TRY(write_tuple(worker, own, rows.tuples[leaving[i]], keys->hashes[leaving[i]]));
 done:
     return st;
 }
 
-/* One partition's work. */
-typedef struct Replay {
-    Query *query;
-    HashJoin *self;
-    Scope *scope; /* of the partition: table */
-    Scope *batch; /* of the probe rows at hand */
-    TupleBuffer build;
-    Vector *columns;
-    VectorBuffer *buffers;
-    Tuple tuples[BATCH_ROWS_MAX];
-} Replay;
-
-static Status load_partition(Replay *replay, uint32_t partition)
+/* One filter, no larger than its keys need or than the smallest of the workers' filters. */
+static Status merge_blooms(Query *query, HashSpill *spill, uint64_t keys)
 {
     Status st = OK;
-    Query *query = replay->query;
-    HashJoin *self = replay->self;
-    Tuple tuple;
-    bool found;
-    Str key;
+    uint64_t words = 1;
 
-    scope_reset(replay->scope);
-    tuple_buffer_init(&replay->build, replay->scope, &self->table.layout);
+    while (words * BLOOM_KEYS_PER_WORD < keys)
+        words *= 2;
     for (uint32_t i = 0; i < query->workers_max; i++) {
-        SpillFile *file = self->build_sets[i].files[partition];
-        if (file == NULL)
+        if (spill->workers[i].bloom.words)
+            words = MIN(words, spill->workers[i].bloom.mask + 1);
+    }
+    spill->bloom.mask = words - 1;
+    TRY(hash_slots_alloc(query->ctx, query->scope, words, &spill->bloom.words));
+    for (uint32_t i = 0; i < query->workers_max; i++) {
+        const HashBloom *own = &spill->workers[i].bloom;
+
+        for (uint64_t at = 0; own->words && at <= own->mask; at++)
+            spill->bloom.words[at & spill->bloom.mask] |= own->words[at];
+    }
+done:
+    return st;
+}
+
+Status hash_spill_end_build(Query *query, HashJoin *self)
+{
+    Status st = OK;
+    HashSpill *spill = &self->spill;
+    uint64_t keys = 0;
+
+    for (uint32_t i = 0; i < query->workers_max; i++) {
+        SpillSet *set = &spill->workers[i].build;
+
+        if (self->table.buffers[i] == NULL)
             continue;
-        TRY(spill_rewind(query->ctx, file));
-        do
-            TRY(spill_read(query->ctx, file, &replay->build, &tuple, &key, &found));
-        while (found);
+        TRY(evict(query->workers[i], self, spill->resident));
+        TRY(spill_set_finish(query->ctx, set));
+        for (uint32_t p = 0; p < SPILL_PARTITIONS; p++)
+            keys += set->files[p] ? spill_rows(set->files[p]) : 0;
     }
-    self->table.buffers[0] = &replay->build;
-    TRY(hash_table_link(query, replay->scope, &self->table));
+    TRY(merge_blooms(query, spill, keys));
+    spill->table_scope = scope_open(query->scope, "partitions");
 done:
     return st;
 }
 
-static Status probe_rows(Replay *replay, uint32_t rows)
-{
-    HashJoin *self = replay->self;
-    Worker *worker = replay->query->caller;
-    Batch batch = {rows, self->probe_plan->columns_count, replay->columns};
+/* --- the probe side --------------------------------------------------------------------------- */
 
-    for (uint32_t i = 0; i < batch.columns_count; i++)
-        tuple_gather(&self->probe_layout, i, replay->tuples, rows, &replay->buffers[i],
-                     &replay->columns[i]);
-    Status st = hash_probe_batch(worker, &self->probe, stage_state(&self->probe, 0), &batch);
-    scope_reset(worker->batch);
-    return st;
-}
-
-static Status probe_file(Replay *replay, SpillFile *file)
+Status hash_spill_probe_rows(Worker *worker, HashJoin *self, const Batch *in, const KeyEval *keys,
+                             Batch *out)
 {
     Status st = OK;
-    Ctx *ctx = replay->query->ctx;
-    TupleBuffer rows;
-    bool found = true;
-    Str key;
+    HashSpill *spill = &self->spill;
+    uint32_t *leaving = scope_new_scratch(worker->batch, uint32_t, in->rows_count);
+    uint32_t *staying = scope_new_scratch(worker->batch, uint32_t, in->rows_count);
+    uint32_t resident = spill->resident, count = 0;
+    TupleRows rows = {.rows = leaving};
 
-    TRY(spill_rewind(ctx, file));
-    while (found && !atomic_load(&replay->self->replay.stop)) {
-        uint32_t count = 0;
-        TRY(ctx_check_cancel(ctx));
-        scope_reset(replay->batch);
-        tuple_buffer_init(&rows, replay->batch, &replay->self->probe_layout);
-        while (count < BATCH_ROWS_MAX) {
-            TRY(spill_read(ctx, file, &rows, &replay->tuples[count], &key, &found));
-            if (!found)
-                break;
-            count++;
-        }
-        if (count)
-            TRY(probe_rows(replay, count));
+    for (uint32_t i = 0; i < keys->count; i++) {
+        uint64_t hash = keys->hashes[keys->rows[i]];
+        bool may_match = hash_bloom_may_have(&spill->bloom, hash);
+
+        leaving[rows.count] = keys->rows[i];
+        rows.count += may_match && spill_partition(hash) >= resident;
     }
-done:
-    return st;
-}
+    for (uint32_t row = 0, left = 0; row < in->rows_count; row++) {
+        bool leaves = left < rows.count && leaving[left] == row;
 
-/* The partition's build rows with or without a match. */
-static Status emit_rest(Replay *replay)
-{
-    Status st = OK;
-    HashJoin *self = replay->self;
-    Worker *worker = replay->query->caller;
-    void *state = NULL;
-    Batch batch;
-
-    TRY(hash_rest_ops.begin(worker, &self->rest, 0, &state));
-    for (;;) {
-        TRY(hash_rest_ops.next(worker, &self->rest, state, &batch));
-        if (batch.rows_count == 0 || atomic_load(&self->replay.stop))
-            break;
-        TRY(stage_push(worker, self->probe.next, &batch));
-        scope_reset(worker->batch);
+        staying[count] = row;
+        count += !leaves;
+        left += leaves;
     }
-done:
-    return st;
-}
-
-static Status replay_partitions(Replay *replay)
-{
-    Status st = OK;
-    Query *query = replay->query;
-    HashJoin *self = replay->self;
-
-    for (uint32_t i = 0; i < query->workers_max; i++)
-        TRY(spill_set_finish(query->ctx, &self->probe_sets[i]));
-    for (uint32_t p = 0; p < SPILL_PARTITIONS && !atomic_load(&self->replay.stop); p++) {
-        TRY(load_partition(replay, p));
-        for (uint32_t i = 0; i < query->workers_max; i++) {
-            if (self->probe_sets[i].files[p])
-                TRY(probe_file(replay, self->probe_sets[i].files[p]));
-        }
-        if (self->mark_build)
-            TRY(emit_rest(replay));
-    }
-done:
-    return st;
-}
-
-Status hash_join_replay(Query *query, void *arg)
-{
-    Status st = OK;
-    HashJoin *self = arg;
-    TupleBuffer **nulls = self->table.nulls;
-    Replay *replay;
-
-    if (!hash_join_spilled(self))
-        goto done;
-    replay = scope_new(query->scope, Replay);
-    replay->query = query;
-    replay->self = self;
-    replay->scope = scope_open(query->scope, "partition");
-    replay->batch = scope_open(query->scope, "probe rows");
-    replay->columns = scope_new_array(query->scope, Vector, self->probe_plan->columns_count + 1);
-    replay->buffers = vector_buffers_new(query->scope, self->probe_plan->columns_count);
-    self->replay.query = query;
-    self->replaying = true;
-    query->caller->pipeline = &self->replay;
-    if (stage_state(&self->probe, 0) == NULL)
-        TRY(stage_open(query->caller, &self->probe));
-    self->table.nulls = scope_new_array(query->scope, TupleBuffer *, query->workers_max);
-    memset(self->table.buffers, 0, query->workers_max * sizeof *self->table.buffers);
-    TRY(replay_partitions(replay));
-    /* What the rest's own pipeline still has to give. */
-    self->table.buffers[0] = NULL;
-    self->table.nulls = nulls;
+    batch_slice(out, worker->batch, in, staying, count);
+    TRY(make_tuples(worker, &spill->probe_layout, in, &rows));
+    for (uint32_t i = 0; i < rows.count; i++)
+        TRY(spill_set_write(worker, &spill->workers[worker->id].probe,
+                            spill_partition(keys->hashes[leaving[i]]), rows.tuples[leaving[i]]));
 done:
     return st;
 }

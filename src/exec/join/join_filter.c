@@ -187,7 +187,7 @@ JoinFilterState *join_filters_of(Worker *worker, const Plan *scan, uint32_t *cou
             continue;
         JoinFilterState *state = &states[at++];
         state->filter = filter;
-        state->off = hash_join_spilled(filter->join) || filter->join->table.buckets == NULL;
+        state->off = filter->join->table.buckets == NULL;
         state->keys = scope_new_array(worker->scope, Vector, filter->keys_count);
         state->hashes = scope_new_scratch(worker->scope, uint64_t, BATCH_ROWS_MAX);
     }
@@ -237,6 +237,24 @@ static uint32_t select_chained(const HashTable *from, const uint64_t *hashes, ui
     return kept;
 }
 
+/* The same, or a match among the tuples that were spilled. */
+static uint32_t select_of_spilled(const HashJoin *join, const uint64_t *hashes, uint32_t rows,
+                                  uint32_t *out)
+{
+    const HashTable table = join->table;
+    const HashBloom bloom = join->spill.bloom;
+    uint32_t kept = 0;
+
+    for (uint32_t row = 0; row < rows; row++) {
+        bool is_chained = hash_table_chain(&table, hashes[row]) != NULL;
+        bool is_spilled = hash_bloom_may_have(&bloom, hashes[row]);
+
+        out[kept] = row;
+        kept += is_chained | is_spilled;
+    }
+    return kept;
+}
+
 static bool tests_bits(const JoinFilterState *state)
 {
     return state->filter->join->table.present && !state->hashes_keys;
@@ -274,7 +292,9 @@ bool join_filter_select(JoinFilterState *state, const Batch *in, uint32_t *out, 
         kept = key_span_select(&table->span, table->present, keys.columns, in->rows_count, out);
     } else {
         batch_hash(&keys, filter->keys_count, hashes);
-        kept = select_chained(table, hashes, in->rows_count, out);
+        kept = hash_join_spilled(filter->join)
+                   ? select_of_spilled(filter->join, hashes, in->rows_count, out)
+                   : select_chained(table, hashes, in->rows_count, out);
     }
     state->rows_in += in->rows_count;
     state->rows_out += kept;
