@@ -21,25 +21,36 @@ typedef struct Limits {
     int64_t min, max;
 } Limits;
 
-#define DEFINE_LIMITS(name, T)                                        \
-    static void name(const Vector *v, uint32_t rows, Limits *out)     \
-    {                                                                 \
-        const T *values = v->values;                                  \
-        T min = 0, max = 0;                                           \
-        bool any = false;                                             \
-                                                                      \
-        for (uint32_t row = 0; row < rows; row++) {                   \
-            uint32_t at = vector_index(v, row);                       \
-            if (v->validity && !bitmap_get(v->validity, at))          \
-                continue;                                             \
-            min = !any || values[at] < min ? values[at] : min;        \
-            max = !any || values[at] > max ? values[at] : max;        \
-            any = true;                                               \
-        }                                                             \
-        out->any = any;                                               \
-        out->fits = (T)(int64_t)min == min && (T)(int64_t)max == max; \
-        out->min = (int64_t)min;                                      \
-        out->max = (int64_t)max;                                      \
+/* Its values lie in order, and none is NULL, so that loops over them can be vectorized. */
+static bool is_dense(const Vector *v)
+{
+    return v->form == VECTOR_FLAT && !v->validity;
+}
+
+#define DEFINE_LIMITS(name, T)                                               \
+    VECTORIZED static void name(const Vector *v, uint32_t rows, Limits *out) \
+    {                                                                        \
+        const T *values = v->values;                                         \
+        uint32_t dense = is_dense(v) ? rows : 0;                             \
+        bool any = dense > 0;                                                \
+        T min = any ? values[0] : 0, max = min;                              \
+                                                                             \
+        for (uint32_t row = 0; row < dense; row++) {                         \
+            min = values[row] < min ? values[row] : min;                     \
+            max = values[row] > max ? values[row] : max;                     \
+        }                                                                    \
+        for (uint32_t row = dense; row < rows; row++) {                      \
+            uint32_t at = vector_index(v, row);                              \
+            if (v->validity && !bitmap_get(v->validity, at))                 \
+                continue;                                                    \
+            min = !any || values[at] < min ? values[at] : min;               \
+            max = !any || values[at] > max ? values[at] : max;               \
+            any = true;                                                      \
+        }                                                                    \
+        out->any = any;                                                      \
+        out->fits = (T)(int64_t)min == min && (T)(int64_t)max == max;        \
+        out->min = (int64_t)min;                                             \
+        out->max = (int64_t)max;                                             \
     }
 DEFINE_LIMITS(limits_2, int16_t)
 DEFINE_LIMITS(limits_4, int32_t)
@@ -56,17 +67,20 @@ static uint8_t width_of(uint64_t range)
                                  : 8;
 }
 
-#define DEFINE_NARROW(name, T, W)                                             \
-    static void name(const Vector *v, uint32_t rows, int64_t base, void *out) \
-    {                                                                         \
-        const T *values = v->values;                                          \
-        W *to = out;                                                          \
-                                                                              \
-        for (uint32_t row = 0; row < rows; row++) {                           \
-            uint32_t at = vector_index(v, row);                               \
-            bool null = v->validity && !bitmap_get(v->validity, at);          \
-            to[row] = null ? 0 : (W)((uint64_t)values[at] - (uint64_t)base);  \
-        }                                                                     \
+#define DEFINE_NARROW(name, T, W)                                                        \
+    VECTORIZED static void name(const Vector *v, uint32_t rows, int64_t base, void *out) \
+    {                                                                                    \
+        const T *values = v->values;                                                     \
+        uint32_t dense = is_dense(v) ? rows : 0;                                         \
+        W *to = out;                                                                     \
+                                                                                         \
+        for (uint32_t row = 0; row < dense; row++)                                       \
+            to[row] = (W)((uint64_t)values[row] - (uint64_t)base);                       \
+        for (uint32_t row = dense; row < rows; row++) {                                  \
+            uint32_t at = vector_index(v, row);                                          \
+            bool null = v->validity && !bitmap_get(v->validity, at);                     \
+            to[row] = null ? 0 : (W)((uint64_t)values[at] - (uint64_t)base);             \
+        }                                                                                \
     }
 #define DEFINE_NARROW_TO(W, bytes)                 \
     DEFINE_NARROW(narrow_2_to_##bytes, int16_t, W) \

@@ -5,9 +5,7 @@
 // one shift. See bits.h.
 #include "storage/parquet/bits.h"
 
-#ifdef __x86_64__
-#include <immintrin.h>
-#endif
+#include "storage/parquet/bits_avx2.h"
 
 bool varint_read(const uint8_t **at, const uint8_t *end, uint64_t *out)
 {
@@ -59,31 +57,12 @@ void zigzag_write(StrBuf *out, int64_t value)
         break
 
 #ifdef __x86_64__
-/* A value must lie within four bytes, wherever in a byte it begins. */
-#define SHUFFLED_WIDTH_MAX 25
-
-/* Each half of the register gets the bytes of four values, and moves those of each to its lane. */
-__attribute__((target("avx2"))) static void unpack_avx2(const uint8_t *packed, uint32_t width,
-                                                        uint32_t groups, uint32_t *out)
+AVX2 static void unpack_avx2(const uint8_t *packed, uint32_t width, uint32_t groups, uint32_t *out)
 {
-    const int skipped = (int)(width / 2); /* bytes before the second half's */
-    __m256i bits = _mm256_mullo_epi32(_mm256_setr_epi32(0, 1, 2, 3, 4, 5, 6, 7),
-                                      _mm256_set1_epi32((int)width));
-    __m256i first_bytes =
-        _mm256_sub_epi32(_mm256_srli_epi32(bits, 3),
-                         _mm256_setr_epi32(0, 0, 0, 0, skipped, skipped, skipped, skipped));
-    __m256i shuffle =
-        _mm256_add_epi32(_mm256_mullo_epi32(first_bytes, _mm256_set1_epi32(0x01010101)),
-                         _mm256_set1_epi32(0x03020100));
-    __m256i shifts = _mm256_and_si256(bits, _mm256_set1_epi32(7));
-    __m256i mask = _mm256_set1_epi32((1 << width) - 1);
+    const Unpacker unpacker = unpacker_of(width);
 
-    for (uint32_t group = 0; group < groups; group++, packed += width, out += 8) {
-        __m256i bytes = _mm256_loadu2_m128i((const void *)(packed + skipped), (const void *)packed);
-        __m256i values = _mm256_srlv_epi32(_mm256_shuffle_epi8(bytes, shuffle), shifts);
-
-        _mm256_storeu_si256((void *)out, _mm256_and_si256(values, mask));
-    }
+    for (uint32_t group = 0; group < groups; group++, packed += width, out += 8)
+        _mm256_storeu_si256((void *)out, unpacker_read(&unpacker, packed));
 }
 #endif
 
@@ -92,7 +71,7 @@ static void unpack_groups(const uint8_t *packed, uint32_t width, uint32_t groups
     const uint32_t mask = width == 32 ? UINT32_MAX : (1U << width) - 1;
 
 #ifdef __x86_64__
-    if (width <= SHUFFLED_WIDTH_MAX && __builtin_cpu_supports("avx2")) {
+    if (unpacker_suits(width)) {
         unpack_avx2(packed, width, groups, out);
         return;
     }

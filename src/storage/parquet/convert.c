@@ -5,6 +5,7 @@
 // DuckDB has them. Called page by page; any thread.
 #include "storage/parquet/convert.h"
 
+#include "base/vectorize.h"
 #include "storage/parquet/bits.h"
 #include "types/array.h"
 #include "types/datetime.h"
@@ -24,13 +25,16 @@
         return true;                                  \
     } while (0)
 
-static bool read_dates(const int32_t *from, uint32_t count, int32_t *out)
+/* These two work in place, as overlapping arrays would keep their loops from being vectorized. */
+VECTORIZED static bool read_dates(const int32_t *from, uint32_t count, int32_t *out)
 {
-    bool odd = false;
+    uint32_t odd = 0;
 
+    if (from != out)
+        memcpy(out, from, count * sizeof *out);
     for (uint32_t i = 0; i < count; i++) {
-        out[i] = (int32_t)((uint32_t)from[i] - EPOCH_DAYS_1970);
-        odd |= out[i] < DATE_FIRST || out[i] >= DATE_END;
+        out[i] = (int32_t)((uint32_t)out[i] - EPOCH_DAYS_1970);
+        odd |= (out[i] < DATE_FIRST) | (out[i] >= DATE_END);
     }
     for (uint32_t i = 0; odd && i < count; i++) {
         int32_t days = (int32_t)((uint32_t)out[i] + EPOCH_DAYS_1970);
@@ -44,15 +48,17 @@ static bool read_dates(const int32_t *from, uint32_t count, int32_t *out)
     return true;
 }
 
-static bool read_timestamps_us(const int64_t *from, uint32_t count, int64_t *out)
+VECTORIZED static bool read_timestamps_us(const int64_t *from, uint32_t count, int64_t *out)
 {
-    bool odd = false;
+    uint64_t odd = 0;
 
+    if (from != out)
+        memcpy(out, from, count * sizeof *out);
     /* Modulo 2^64: the last years of our range lie beyond what is counted from 1970. */
     for (uint32_t i = 0; i < count; i++) {
-        odd |= from[i] == INT64_MAX || from[i] <= -INT64_MAX;
-        out[i] = (int64_t)((uint64_t)from[i] - US_1970);
-        odd |= out[i] < TIMESTAMP_FIRST || out[i] >= TIMESTAMP_END;
+        odd |= (out[i] == INT64_MAX) | (out[i] <= -INT64_MAX);
+        out[i] = (int64_t)((uint64_t)out[i] - US_1970);
+        odd |= (out[i] < TIMESTAMP_FIRST) | (out[i] >= TIMESTAMP_END);
     }
     for (uint32_t i = 0; odd && i < count; i++) {
         int64_t us = (int64_t)((uint64_t)out[i] + US_1970);

@@ -4,6 +4,7 @@
 // difference, a bit width a miniblock, packed differences above the least one. See delta.h.
 #include "storage/parquet/delta.h"
 #include "base/vectorize.h"
+#include "storage/parquet/bits_avx2.h"
 
 #define BLOCK_VALUES     128
 #define BLOCK_MINIBLOCKS 4
@@ -31,89 +32,161 @@ bool delta_read_init(DeltaReader *reader, const uint8_t *at, const uint8_t *end,
     return true;
 }
 
-static bool next_block(DeltaReader *reader)
+/* A failure changes nothing, so it happens again at the next call. */
+static ALWAYS_INLINE bool next_block(DeltaReader *reader)
 {
-    if (!zigzag_read(&reader->at, reader->end, &reader->min_delta) ||
-        (size_t)(reader->end - reader->at) < reader->miniblocks)
+    const uint8_t *at = reader->at;
+
+    if (!zigzag_read(&at, reader->end, &reader->min_delta) ||
+        (size_t)(reader->end - at) < reader->miniblocks)
         return false;
-    memcpy(reader->widths, reader->at, reader->miniblocks);
-    reader->at += reader->miniblocks;
+    reader->widths = at;
+    reader->at = at + reader->miniblocks;
     reader->miniblock = 0;
     reader->unit_at = 0;
     return true;
 }
 
-/* The next DELTA_UNIT values, or what is left, into out[0 .. DELTA_UNIT). */
-static bool decode_unit(DeltaReader *reader, uint64_t *out, uint32_t *count)
+/* The width of the next unit; false if its `count` values are not there. */
+static ALWAYS_INLINE bool begin_unit(DeltaReader *reader, uint32_t count, uint32_t *width)
 {
-    if (reader->left == 0 || (reader->miniblock == reader->miniblocks && !next_block(reader)))
+    if (count == 0 || (reader->miniblock == reader->miniblocks && !next_block(reader)))
         return false;
-    uint32_t width = reader->widths[reader->miniblock];
-    uint32_t bytes = width * DELTA_UNIT / 8;
-    *count = (uint32_t)MIN(reader->left, (uint64_t)DELTA_UNIT);
+    *width = reader->widths[reader->miniblock];
     /* The last values need not be followed by the rest of their miniblock. */
-    if (width > 64 || (size_t)(reader->end - reader->at) < (*count * width + 7) / 8)
-        return false;
-    uint64_t value = (uint64_t)reader->value;
-    if (width == 0) {
-        for (uint32_t i = 0; i < *count; i++)
-            out[i] = value += (uint64_t)reader->min_delta;
-    } else if (width <= 32) {
-        uint32_t deltas[DELTA_UNIT];
-        bits_unpack(reader->at, width, 0, *count, deltas);
-        for (uint32_t i = 0; i < *count; i++)
-            out[i] = value += (uint64_t)reader->min_delta + deltas[i];
-    } else {
-        for (uint32_t i = 0; i < *count; i++)
-            out[i] = value += (uint64_t)reader->min_delta + bits_get(reader->at, width, i);
-    }
-    reader->value = (int64_t)value;
-    reader->left -= *count;
-    reader->at += MIN(bytes, (size_t)(reader->end - reader->at));
+    return *width <= 64 && (size_t)(reader->end - reader->at) >= (count * *width + 7) / 8;
+}
+
+static ALWAYS_INLINE void end_unit(DeltaReader *reader, uint32_t count, uint32_t width)
+{
+    reader->left -= count;
+    reader->at += MIN(width * DELTA_UNIT / 8, (size_t)(reader->end - reader->at));
     reader->unit_at += DELTA_UNIT;
     if (reader->unit_at == reader->miniblock_values) {
         reader->unit_at = 0;
         reader->miniblock++;
     }
+}
+
+/* Decodes the next DELTA_UNIT values, or what is left, into reader->ready. */
+static bool decode_unit(DeltaReader *reader)
+{
+    uint32_t count = (uint32_t)MIN(reader->left, (uint64_t)DELTA_UNIT), width;
+
+    if (!begin_unit(reader, count, &width))
+        return false;
+    uint64_t value = (uint64_t)reader->value, least = (uint64_t)reader->min_delta;
+    if (width <= 32) {
+        uint32_t deltas[DELTA_UNIT];
+        bits_unpack(reader->at, width, 0, count, deltas);
+        for (uint32_t i = 0; i < count; i++)
+            reader->ready[i] = value += least + deltas[i];
+    } else {
+        for (uint32_t i = 0; i < count; i++)
+            reader->ready[i] = value += least + bits_get(reader->at, width, i);
+    }
+    reader->value = (int64_t)value;
+    reader->ready_at = 0;
+    reader->ready_end = count;
+    end_unit(reader, count, width);
     return true;
+}
+
+#ifdef __x86_64__
+/* With a least difference below this, the differences of a unit add up to less than 2^31. */
+#define SUMMED_DELTA_MAX (1 << SHUFFLED_WIDTH_MAX)
+
+/* Each lane's sum with the lanes before it. */
+AVX2 static ALWAYS_INLINE __m256i running_sums(__m256i x)
+{
+    x = _mm256_add_epi32(x, _mm256_slli_si256(x, 4));
+    x = _mm256_add_epi32(x, _mm256_slli_si256(x, 8));
+    return _mm256_add_epi32(x, _mm256_shuffle_epi32(_mm256_permute2x128_si256(x, x, 0x08), 0xff));
+}
+
+/* A whole unit, as values of `size` bytes. */
+AVX2 static ALWAYS_INLINE void sum_unit(DeltaReader *reader, uint32_t width, size_t size, char *out)
+{
+    const Unpacker unpacker = unpacker_of(width);
+    const uint8_t *packed = reader->at;
+    const __m256i least = _mm256_set1_epi32((int32_t)reader->min_delta);
+    const __m256i first =
+        size == 4 ? _mm256_set1_epi32((int32_t)reader->value) : _mm256_set1_epi64x(reader->value);
+    __m256i before = _mm256_setzero_si256();
+
+#pragma GCC unroll 4
+    for (uint32_t i = 0; i < DELTA_UNIT / 8; i++, packed += width, out += 8 * size) {
+        __m256i own = running_sums(_mm256_add_epi32(unpacker_read(&unpacker, packed), least));
+        __m256i sums = _mm256_add_epi32(own, before);
+
+        before = _mm256_add_epi32(before, _mm256_permutevar8x32_epi32(own, _mm256_set1_epi32(7)));
+        if (size == 4) {
+            _mm256_storeu_si256((void *)out, _mm256_add_epi32(first, sums));
+            continue;
+        }
+        __m256i low = _mm256_cvtepi32_epi64(_mm256_castsi256_si128(sums));
+        __m256i high = _mm256_cvtepi32_epi64(_mm256_extracti128_si256(sums, 1));
+        _mm256_storeu_si256((void *)out, _mm256_add_epi64(first, low));
+        _mm256_storeu_si256((void *)(out + sizeof low), _mm256_add_epi64(first, high));
+    }
+    reader->value = (int64_t)((uint64_t)reader->value + (uint64_t)_mm256_cvtsi256_si32(before));
+}
+
+/* Decodes whole units of small differences, `count` values at most, and returns how many. */
+AVX2 static uint32_t sum_units(DeltaReader *reader, uint32_t count, size_t size, char *out)
+{
+    uint32_t done = 0, width;
+
+    for (; count - done >= DELTA_UNIT && reader->left >= DELTA_UNIT; done += DELTA_UNIT) {
+        if (!begin_unit(reader, DELTA_UNIT, &width) || width > SHUFFLED_WIDTH_MAX ||
+            reader->min_delta < -SUMMED_DELTA_MAX || reader->min_delta >= SUMMED_DELTA_MAX)
+            break;
+        if (size == 4)
+            sum_unit(reader, width, 4, out + done * size);
+        else
+            sum_unit(reader, width, 8, out + done * size);
+        end_unit(reader, DELTA_UNIT, width);
+    }
+    return done;
+}
+#endif
+
+static uint32_t take_ready(DeltaReader *reader, uint32_t count, size_t size, void *out)
+{
+    const uint64_t *ready = reader->ready + reader->ready_at;
+
+    count = MIN(count, reader->ready_end - reader->ready_at);
+    if (size == sizeof *ready)
+        memcpy(out, ready, count * size);
+    for (uint32_t i = 0; size == 4 && i < count; i++)
+        ((uint32_t *)out)[i] = (uint32_t)ready[i];
+    reader->ready_at += count;
+    return count;
+}
+
+static bool read_values(DeltaReader *reader, uint32_t count, size_t size, char *out)
+{
+    for (uint32_t done = 0;;) {
+        done += take_ready(reader, count - done, size, out + done * size);
+#ifdef __x86_64__
+        if (__builtin_cpu_supports("avx2"))
+            done += sum_units(reader, count - done, size, out + done * size);
+#endif
+        if (done == count)
+            return true;
+        if (!decode_unit(reader))
+            return false;
+    }
 }
 
 bool delta_read_64(DeltaReader *reader, uint32_t count, uint64_t *out)
 {
-    while (count) {
-        uint32_t ready = reader->ready_end - reader->ready_at;
-        uint32_t now = MIN(count, ready);
-        if (ready) {
-            memcpy(out, reader->ready + reader->ready_at, now * sizeof *out);
-            reader->ready_at += now;
-        } else if (count >= DELTA_UNIT) {
-            if (!decode_unit(reader, out, &now))
-                return false;
-        } else {
-            reader->ready_at = 0;
-            if (!decode_unit(reader, reader->ready, &reader->ready_end))
-                return false;
-        }
-        out += now;
-        count -= now;
-    }
-    return true;
+    return read_values(reader, count, sizeof *out, (char *)out);
 }
 
 bool delta_read_32(DeltaReader *reader, uint32_t count, uint32_t *out)
 {
-    uint64_t wide[256];
-
-    while (count) {
-        uint32_t now = MIN(count, (uint32_t)ARRAY_COUNT(wide));
-        if (!delta_read_64(reader, now, wide))
-            return false;
-        for (uint32_t i = 0; i < now; i++)
-            out[i] = (uint32_t)wide[i];
-        out += now;
-        count -= now;
-    }
-    return true;
+    return read_values(reader, count, sizeof *out, (char *)out);
 }
 
 const uint8_t *delta_end(const DeltaReader *reader)

@@ -19,10 +19,10 @@ typedef struct DeltaReader {
     uint64_t left;             /* values that were not decoded yet */
     int64_t value;             /* the last one */
     int64_t min_delta;
-    uint8_t widths[DELTA_MINIBLOCKS];
-    uint32_t miniblock; /* the current one, = miniblocks: a block begins */
-    uint32_t unit_at;   /* values of it that were decoded */
-    uint32_t ready_at;  /* decoded values that were not asked for yet */
+    const uint8_t *widths; /* of the block's miniblocks */
+    uint32_t miniblock;    /* the current one, = miniblocks: a block begins */
+    uint32_t unit_at;      /* values of it that were decoded */
+    uint32_t ready_at;     /* decoded values that were not asked for yet */
     uint32_t ready_end;
     uint64_t ready[DELTA_UNIT];
 } DeltaReader;
