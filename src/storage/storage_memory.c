@@ -9,6 +9,7 @@
 
 #include "base/memory.h"
 #include "os/cipher_paged.h"
+#include "storage/rowfile/row_file.h"
 
 #define POOL_SHARE            2
 #define STORE_SHARE           8
@@ -20,6 +21,8 @@
 #define GROUP_SHARE           32
 #define KEPT_SHARE            64
 #define LOG_SHARE             64
+/* Files of this part of the limit fill the cache when they are decoded. */
+#define FILES_CACHED_SHARE    4
 /* An empty storage counts as one with this part of the limit in data. */
 #define EMPTY_SHARE           64
 /* The threads, Raft log and other buffers of each further storage of a budget. */
@@ -246,6 +249,24 @@ size_t storage_store_room(const Storage *storage)
 size_t storage_log_room(const Storage *storage)
 {
     return storage->options.memory_limit / LOG_SHARE / storage->budget->count;
+}
+
+double storage_relation_paged_share(Storage *storage, RelationId relation)
+{
+    StorageView *view = storage_view_pin(storage);
+    const RosTable *table = manifest_table(view->manifest, relation);
+    /* Not the room of the moment, which would make plans depend on other queries. */
+    double room = (double)storage->options.memory_limit / FILES_CACHED_SHARE, share = 0;
+
+    if (table && (double)table->bytes > room) {
+        uint32_t paged = 0;
+
+        for (uint32_t i = 0; i < table->segments_count; i++)
+            paged += table->segments[i].file && !row_file_exists(table->segments[i].file);
+        share = (1 - room / (double)table->bytes) * paged / table->segments_count;
+    }
+    storage_view_unpin(view);
+    return share;
 }
 
 size_t storage_cache_room(const Storage *storage)

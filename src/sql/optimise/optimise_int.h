@@ -167,6 +167,7 @@ Status unnest(Optimiser *o, Plan **plan);
 typedef struct TableSize {
     double rows, bytes;
     double columnar; /* the share of rows that lie in columns */
+    double paged;    /* of those, the share for which a lookup decodes pages of a file */
 } TableSize;
 
 typedef struct ColumnOrigin {

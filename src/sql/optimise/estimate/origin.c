@@ -54,6 +54,8 @@ const TableSize *table_size(Optimiser *o, const Table *table)
         size->columnar =
             (double)storage_relation_columnar_rows(o->storage, table->relation_id) / (double)rows;
     size->columnar = MIN(size->columnar, 1);
+    if (size->columnar > 0)
+        size->paged = storage_relation_paged_share(o->storage, table->relation_id);
     const TableStatistics *statistics = table->statistics;
     if (statistics && is_as_analysed(size, statistics))
         size->rows = statistics->rows;

@@ -78,10 +78,16 @@ static bool find_path(Optimiser *o, const Plan *scan, const ExprList *conditions
 
 /* On top of COST_COLUMNAR_LOOKUP, since a join's many look-ups go all over the table. */
 #define COST_COLUMNAR_JUMP 6.0
+/* Of decoding a page of keys, and one of a column, for a single row. */
+#define COST_KEY_PAGE      40.0
+#define COST_PAGE          5.0
 
 static double jump_cost(Optimiser *o, const Plan *scan)
 {
-    return table_size(o, scan->scan.table)->columnar * COST_COLUMNAR_JUMP;
+    const TableSize *size = table_size(o, scan->scan.table);
+
+    return size->columnar *
+           (COST_COLUMNAR_JUMP + size->paged * (COST_KEY_PAGE + scan->columns_count * COST_PAGE));
 }
 
 /* In a copy of the scan, which other orders of the joins may still need. */
