@@ -63,11 +63,21 @@ Bench *bench_open(const char *name, const char *path, int durable, int64_t rows)
     Bench *bench = calloc(1, sizeof *bench);
 
     bench->peer = find_peer(name);
-    bench->db = bench->peer->open(path, durable);
+    bench->db = bench->peer->open(path, durable, 0);
     bench->rows = rows;
     bench->peer->run(bench->db, "CREATE TABLE t (id integer PRIMARY KEY, grp integer, n integer)");
     bench->peer->run(bench->db, "CREATE TABLE i (id integer PRIMARY KEY, n integer)");
     fill(bench);
+    return bench;
+}
+
+/* A database that somebody else has filled. */
+Bench *bench_attach(const char *name, const char *path, int memory_mib)
+{
+    Bench *bench = calloc(1, sizeof *bench);
+
+    bench->peer = find_peer(name);
+    bench->db = bench->peer->open(path, 1, memory_mib);
     return bench;
 }
 
@@ -124,6 +134,19 @@ static double get(Bench *bench, int in_transaction, double seconds)
     if (in_transaction)
         bench->peer->run(bench->db, "COMMIT");
     return (double)count / (end - begin);
+}
+
+/* Runs a statement for random values of its parameter below `end`. */
+double bench_random(Bench *bench, const char *sql, int64_t end, double seconds)
+{
+    void *stmt = bench->peer->prepare(bench->db, sql);
+    double begin = now(), ended;
+    int64_t count = 0;
+
+    for (; (ended = now()) < begin + seconds; count++)
+        bench->peer->execute(stmt, (int64_t[]){random() % end}, 1);
+    bench->peer->finish(stmt);
+    return (double)count / (ended - begin);
 }
 
 static double insert(Bench *bench, int in_transaction, double seconds)

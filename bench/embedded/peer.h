@@ -9,8 +9,9 @@
 
 typedef struct Peer {
     const char *name;
-    /* `path` NULL: in memory. `durable`: a commit is on disk when it returns. */
-    void *(*open)(const char *path, int durable);
+    /* `path` NULL: in memory. `durable`: a commit is on disk when it returns. `memory_mib` limits
+       the caches of dbaspot and SQLite; 0: the tables fit. */
+    void *(*open)(const char *path, int durable, int memory_mib);
     void (*close)(void *db);
     void (*run)(void *db, const char *sql);
     /* A statement with integer parameters. */

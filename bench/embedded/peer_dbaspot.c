@@ -5,6 +5,7 @@
 #include "peer.h"
 
 #include <dbaspot.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 typedef struct Db {
@@ -12,11 +13,15 @@ typedef struct Db {
     dbaspot_conn *conn;
 } Db;
 
-static void *open_db(const char *path, int durable)
+static void *open_db(const char *path, int durable, int memory_mib)
 {
     Db *db = calloc(1, sizeof *db);
+    char limit[32];
+    dbaspot_setting setting = {"memory_limit", limit};
 
-    if (dbaspot_open(durable ? path : ":memory:", &db->db) || dbaspot_connect(db->db, &db->conn))
+    snprintf(limit, sizeof limit, "%dMB", memory_mib);
+    if (dbaspot_open_with(durable ? path : ":memory:", &setting, memory_mib > 0, &db->db) ||
+        dbaspot_connect(db->db, &db->conn))
         bench_fail("dbaspot", dbaspot_open_error());
     return db;
 }

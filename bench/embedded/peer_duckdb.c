@@ -69,10 +69,11 @@ static void run(void *handle, const char *sql)
     f.destroy_result(&result);
 }
 
-static void *open_db(const char *path, int durable)
+static void *open_db(const char *path, int durable, int memory_mib)
 {
     Db *db = calloc(1, sizeof *db);
 
+    (void)memory_mib;
     if (f.open(durable ? path : NULL, &db->db) || f.connect(db->db, &db->conn))
         bench_fail("duckdb", "cannot open");
     return db;

@@ -6,6 +6,7 @@
 
 #include <sqlite3.h>
 #include <stddef.h>
+#include <stdio.h>
 
 static void run(void *db, const char *sql)
 {
@@ -13,8 +14,9 @@ static void run(void *db, const char *sql)
         bench_fail("sqlite", sqlite3_errmsg(db));
 }
 
-static void *open_db(const char *path, int durable)
+static void *open_db(const char *path, int durable, int memory_mib)
 {
+    char cache[64];
     sqlite3 *db;
 
     if (sqlite3_open(durable ? path : ":memory:", &db))
@@ -23,7 +25,8 @@ static void *open_db(const char *path, int durable)
     run(db, "PRAGMA locking_mode=EXCLUSIVE");
     run(db, "PRAGMA journal_mode=WAL");
     run(db, "PRAGMA synchronous=FULL");
-    run(db, "PRAGMA cache_size=-262144"); /* 256 MiB: the table fits */
+    snprintf(cache, sizeof cache, "PRAGMA cache_size=-%d", 1024 * (memory_mib ? memory_mib : 256));
+    run(db, cache);
     return db;
 }
 
