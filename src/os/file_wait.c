@@ -36,6 +36,13 @@ const char *files_remote_failure(void)
     return failure;
 }
 
+Status file_wait_leave_loop(Ctx *ctx)
+{
+    return file_wait_check() == EINPROGRESS
+               ? error_raise(ctx, STATUS_TO_POOL, "an event loop does not load a column chunk")
+               : OK;
+}
+
 void file_waiters_add(int count)
 {
     atomic_fetch_add(&waiters_count, count);

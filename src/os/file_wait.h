@@ -36,6 +36,10 @@ int file_wait_check(void);
 /* Returns EREMOTEIO, whose reason files_remote_failure then tells. */
 int file_wait_fail(const char *reason);
 
+/* Before work on a file that is too long for an event loop: STATUS_TO_POOL on one that can start
+   again, else OK. */
+Status file_wait_leave_loop(Ctx *ctx);
+
 /* Adds 1 before a wait and -1 after it. */
 void file_waiters_add(int count);
 /* Some thread of the process waits, and may hold locks that a reader of the same file needs. */

@@ -62,8 +62,8 @@ def row_files(server):
 
 
 @contextlib.contextmanager
-def items(program, *flags, directory=None):
-    with Server(program, *SMALL, *flags, directory=directory) as server, Client(server) as client:
+def items(program, *flags, **options):
+    with Server(program, *SMALL, *flags, **options) as server, Client(server) as client:
         client.rows(ITEMS)
         client.rows("VACUUM")
         client.rows("CHECKPOINT")
@@ -196,17 +196,25 @@ def test_a_move_rewrites_one_file_and_keeps_its_row_file(program):
         expect_one_read_each(client)
 
 
+def loop_bytes(server):
+    """What the threads of the event loops have read, from files and sockets."""
+    tasks = [task for task in Path(f"/proc/{server.process.pid}/task").iterdir()
+             if task.name == str(server.process.pid) or "loop" in (task / "comm").read_text()]
+    return sum(int((task / "io").read_text().split()[1]) for task in tasks)
+
+
 def test_reads_from_disk_leave_the_event_loop(program):
     """Statements start again on the pool when the page cache lacks a block, and apply once."""
-    with items(program) as (server, client):
+    with items(program, before=(sys.executable, Path(__file__).with_name("refuse_nowait.py"))) as (server, client):
         await_row_files(client)
-        for number in range(0, ROWS, 1500):
-            for path in row_files(server):
-                with path.open("rb") as file:
-                    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-            keys = f"{2 * number}, {2 * number + 2}, {2 * (ROWS - 1)}"
-            client.rows(f"UPDATE item SET n = n + 1 WHERE id IN ({keys})")
-        expect(int(client.value("SELECT sum(n) FROM item")) == 3 * len(range(0, ROWS, 1500)), "an update was repeated")
+        numbers = range(0, ROWS, 500)
+        before = loop_bytes(server)
+        reads, = growth(client, lambda: [client.rows(f"UPDATE item SET n = n + 1 WHERE id = {2 * i}") for i in numbers],
+                        "row_file_reads")
+        read_bytes = loop_bytes(server) - before
+        expect(reads >= len(numbers) and read_bytes < 100 * len(numbers), f"{reads} reads; {read_bytes} bytes on the loops")
+        expect(client.rows("SELECT count(*), max(n) FROM item WHERE n > 0") == [[str(len(numbers)), "1"]],
+               "an update was lost or repeated")
 
 
 TYPES = ("i % 3 = 0", "i::int2 / 7", "i::int8 * i", "i / 3.0::float4", "(i / 7.0)::numeric(12, 3)", "i / 7.0",

@@ -246,7 +246,7 @@ CacheVerdict column_cache_ask(ColumnCache *cache, CacheSlot *slot, CacheUse use)
         slot->since = tick;
     uint32_t weight = slot->weight + use.weight;
     bool admits = weight >= needed;
-    slot->weight = admits ? 0 : (uint16_t)weight;
+    slot->weight = (uint16_t)MIN(weight, needed); /* the load may be left to another thread */
     cache->refusals += !admits;
     if (admits && !is_free && cache->bytes + bytes <= cache->bytes_max)
         cache->squeezed_bytes = SIZE_MAX; /* the queries have left that room alone */
@@ -293,6 +293,7 @@ static void settle(ColumnCache *cache, Shard *shard, CacheEntry *entry, bool loa
     if (loaded) {
         mutex_lock(&cache->mutex);
         entry->used_tick = now(cache);
+        entry->slot->weight = 0;
         entry->slot->kib = (uint16_t)MIN((entry->bytes + 1023) >> 10, (size_t)UINT16_MAX);
         link_locked(cache, entry);
         gone = evict_locked(cache);

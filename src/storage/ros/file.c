@@ -241,11 +241,7 @@ uint32_t ros_file_column(const RosFile *file, uint32_t column_id)
 static KeySpread spread_of(const Chunk *keys)
 {
     Str first = chunk_string(keys, 0), last = chunk_string(keys, keys->rows_count - 1);
-    KeySpread spread = {0};
-
-    while (spread.shared < MIN(first.len, last.len) &&
-           first.ptr[spread.shared] == last.ptr[spread.shared])
-        spread.shared++;
+    KeySpread spread = {.shared = ros_keys_shared(first, last)};
     uint64_t to = ros_key_head(last, spread.shared);
     spread.first = ros_key_head(first, spread.shared);
     if (to > spread.first)
@@ -326,6 +322,8 @@ Status ros_file_use(Ctx *ctx, RosFile *file, ChunkUse use, const Chunk **out)
                            sizeof(uint64_t) * file->groups[use.group].rows_count);
         verdict = column_cache_ask(cache, slot, (CacheUse){use.weight, LOAD_WEIGHT, bytes});
     }
+    if (verdict == CACHE_ADMITS && !column_cache_has(slot))
+        TRY(file_wait_leave_loop(ctx));
     if (verdict == CACHE_ADMITS)
         TRY(column_cache_pin(ctx, cache, slot, load_chunk, &load, out));
     else if (verdict == CACHE_IS_FULL && use.is_lookup)
@@ -337,7 +335,10 @@ done:
 Status ros_file_load_private(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
                              const Chunk **out)
 {
-    return column_cache_load_private(ctx, load_chunk, &(Load){file, group, column}, out);
+    Status st = file_wait_leave_loop(ctx);
+
+    return st != OK ? st
+                    : column_cache_load_private(ctx, load_chunk, &(Load){file, group, column}, out);
 }
 
 Status ros_file_pin(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column, const Chunk **out)
@@ -443,10 +444,7 @@ uint32_t ros_file_group_of_key(const RosFile *file, Str key)
 static uint32_t guess(const Chunk *keys, Str key, uint32_t low, uint32_t high)
 {
     Str first = chunk_string(keys, low), last = chunk_string(keys, high);
-    size_t shared = 0;
-
-    while (shared < MIN(first.len, last.len) && first.ptr[shared] == last.ptr[shared])
-        shared++;
+    size_t shared = ros_keys_shared(first, last);
     uint64_t from = ros_key_head(first, shared), to = ros_key_head(last, shared);
     double share = to > from ? (double)(ros_key_head(key, shared) - from) / (double)(to - from) : 0;
     return low + (uint32_t)(share * (high - low));

@@ -176,6 +176,16 @@ Status ros_file_stats(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
 Status ros_file_may_have(Ctx *ctx, RosFile *file, uint32_t group, uint32_t column,
                          const Datum *value, bool *may);
 
+/* The length of the prefix that two keys have in common. */
+static inline size_t ros_keys_shared(Str a, Str b)
+{
+    size_t count = 0;
+
+    while (count < MIN(a.len, b.len) && a.ptr[count] == b.ptr[count])
+        count++;
+    return count;
+}
+
 /* Eight bytes of a key behind the first `shared` ones, as a number that sorts as they do; shorter
    keys end in zeros. */
 static inline uint64_t ros_key_head(Str key, size_t shared)

@@ -74,15 +74,6 @@ done:
 
 /* --- blocks --------------------------------------------------------------------------------- */
 
-static size_t shared_bytes(Str a, Str b)
-{
-    size_t count = 0;
-
-    while (count < MIN(a.len, b.len) && a.ptr[count] == b.ptr[count])
-        count++;
-    return count;
-}
-
 /* Of a block with so many rows, whose keys and rows have `bytes` together. */
 static size_t block_bytes(size_t rows, size_t bytes, size_t prefix)
 {
@@ -138,7 +129,7 @@ static void begin_block(Writer *self, Str key)
     Str separator = str_make(key.ptr, 0);
 
     if (self->rows_count)
-        separator.len = shared_bytes(strbuf_str(&self->last_key), key) + 1;
+        separator.len = ros_keys_shared(strbuf_str(&self->last_key), key) + 1;
     ASSERT(separator.len <= key.len); /* the keys ascend */
     array_push(
         self->group_scope, &self->blocks,
@@ -163,7 +154,7 @@ static Status add_row(Ctx *ctx, Writer *self, Str key, Str row)
         is_packed = false;
     }
     if (self->entries.count) {
-        size_t prefix = shared_bytes(str_make(self->entry_bytes.ptr, self->prefix_bytes), key);
+        size_t prefix = ros_keys_shared(str_make(self->entry_bytes.ptr, self->prefix_bytes), key);
 
         if (has_room(self, key.len + row.len, prefix))
             self->prefix_bytes = prefix;
@@ -195,7 +186,7 @@ static void add_directory(Writer *self, uint32_t group)
     uint32_t count = self->blocks.count, end = 0;
     size_t start = out->len;
 
-    prefix.len = shared_bytes(prefix, strbuf_str(&self->last_key));
+    prefix.len = ros_keys_shared(prefix, strbuf_str(&self->last_key));
     for (uint32_t i = 1; i < count; i++) {
         blocks[i].separator.ptr += prefix.len;
         blocks[i].separator.len -= prefix.len;

@@ -225,6 +225,69 @@ static void few_rows_are_read_without_their_chunks(void **state)
     storage_close(storage);
 }
 
+/* The most memory that a scan of the first rows holds at any batch. */
+static size_t bytes_of_scan(Storage *storage, uint32_t rows)
+{
+    static const uint32_t both[] = {0, 1};
+    Scope *scope = scope_open(NULL, "test");
+    Snapshot snapshot = {.view = storage_view_pin(storage),
+                         .read_ts = storage_installed_ts(storage)};
+    uint32_t end = __builtin_bswap32(rows), total = 0;
+    ScanSpec spec = {.relation = &relation,
+                     .columns = both,
+                     .columns_count = ARRAY_COUNT(both),
+                     .range = {.high = str_make((const char *)&end, sizeof end), .has_high = true}};
+    size_t bytes = 0;
+    TableScan *scan;
+    Batch batch;
+
+    check(table_scan_open(&ctx, scope, &snapshot, &spec, &scan));
+    do {
+        check(table_scan_next(&ctx, scan, &batch));
+        total += batch.rows_count;
+        bytes = MAX(bytes, scope_held_bytes(scope));
+    } while (batch.rows_count);
+    assert_int_equal(total, rows);
+    scope_close(scope);
+    storage_view_unpin(snapshot.view);
+    return bytes;
+}
+
+static void a_streaming_scan_holds_no_more_for_more_row_groups(void **state)
+{
+    Storage *storage = open_filled(MANY / 50);
+
+    (void)state;
+    column_cache_limit(storage->ros.cache, 0);
+    size_t of_few = bytes_of_scan(storage, MANY / 10);
+    assert_in_range(bytes_of_scan(storage, MANY), 1, of_few + of_few / 10);
+    storage_close(storage);
+}
+
+/* Asking RocksDB costs more than reading the rows. */
+static void short_scans_ask_the_row_store_only_where_it_has_rows(void **state)
+{
+    enum { SCANS = 100, CHANGED = MANY / 2 };
+    Storage *storage = open_filled(MANY);
+    WriteSet *set = writeset_new();
+
+    (void)state;
+    keep_horizon(storage);
+    put_value(set, CHANGED, 3);
+    commit_durably(storage, set);
+    check(storage_checkpoint(&ctx, storage));
+    storage_close(storage);
+    /* Read-only, so that the row store is not loaded into memory. */
+    storage = open_with(
+        &(StorageOptions){.dir = dir, .memory_limit = (size_t)1 << 30, .read_only = true});
+    for (uint32_t i = 0; i < SCANS; i++)
+        scan_few(storage, i * FEW % (CHANGED - FEW), MANY, 0);
+    assert_in_range(storage->ros.counters.store_skips, SCANS / 2, SCANS);
+    for (uint32_t first = CHANGED - FEW + 1; first <= CHANGED; first++)
+        scan_few(storage, first, CHANGED, 3);
+    storage_close(storage);
+}
+
 /* They would gain nothing by a move, so it is not they who ask for one. */
 static void looks_at_few_rows_count_no_news(void **state)
 {
@@ -352,6 +415,10 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(scans_merge_what_is_new_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(few_rows_are_read_without_their_chunks, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_streaming_scan_holds_no_more_for_more_row_groups, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(short_scans_ask_the_row_store_only_where_it_has_rows,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(looks_at_few_rows_count_no_news, set_up, tear_down),
         cmocka_unit_test_setup_teardown(scans_beside_each_other_see_whole_commits, set_up,
                                         tear_down),

@@ -22,15 +22,21 @@
 typedef struct Filter {
     Timestamp floor;      /* it has the keys with a version above this */
     Timestamp flushed_ts; /* and at or below this */
+    /* A Bloom filter, for single keys. */
     uint32_t words_count;
     uint64_t *words;
+    /* For ranges: each key's head behind the bytes that all keys of the group share, ascending. */
+    size_t shared_bytes;
+    uint32_t heads_count;
+    uint64_t *heads;
 } Filter;
 
 typedef struct Making {
     const StoredKeysQuestion *question;
     uint32_t group;
     uint32_t scanned_count;
-    ARRAY(uint64_t) hashes;
+    size_t shared_bytes;
+    ARRAY(uint64_t) hashes, heads;
 } Making;
 
 static uint64_t *word_of(const Filter *filter, uint64_t hash)
@@ -45,6 +51,12 @@ static uint64_t bits_of(uint64_t hash)
     for (uint32_t i = 0; i < 4; i++)
         bits |= UINT64_C(1) << (hash >> 6 * i & 63);
     return bits;
+}
+
+/* No key of the group is above it. */
+static Str group_bound(const RosFile *file, uint32_t group)
+{
+    return group + 1 == file->groups_count ? file->last_key : file->groups[group + 1].first_key;
 }
 
 /* --- making --------------------------------------------------------------------------------- */
@@ -67,8 +79,10 @@ static Status scan_keys(Ctx *ctx, Scope *scope, Making *self)
     while (cursor.valid) {
         if (++self->scanned_count > SCANNED_KEYS_MAX)
             FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "a row group has too many changed rows");
-        if (cursor.commit_ts > self->question->floor)
+        if (cursor.commit_ts > self->question->floor) {
             array_push(scope, &self->hashes, hash_str(cursor.key));
+            array_push(scope, &self->heads, ros_key_head(cursor.key, self->shared_bytes));
+        }
         TRY(wos_cursor_next(ctx, &cursor));
     }
 done:
@@ -83,7 +97,10 @@ static Status make_filter(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
     const StorageView *view = self->question->view;
     Scope *own = scope_open(NULL, "stored keys");
     Filter *filter = scope_new(scope, Filter);
+    const RosFile *file = self->question->file;
 
+    filter->shared_bytes = self->shared_bytes =
+        ros_keys_shared(file->groups[self->group].first_key, group_bound(file, self->group));
     filter->floor = self->question->floor;
     mutex_lock(&view->storage->structure_mutex); /* before the scan */
     filter->flushed_ts = MAX(view->storage->flushed_ts, view->stored_ts);
@@ -91,8 +108,12 @@ static Status make_filter(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
     TRY(scan_keys(ctx, own, self));
     filter->words_count = self->hashes.count / KEYS_PER_WORD + 1;
     filter->words = scope_new_array(scope, uint64_t, filter->words_count);
-    for (uint32_t i = 0; i < self->hashes.count; i++)
+    filter->heads_count = self->heads.count;
+    filter->heads = scope_new_array(scope, uint64_t, self->heads.count);
+    for (uint32_t i = 0; i < self->hashes.count; i++) {
         *word_of(filter, self->hashes.data[i]) |= bits_of(self->hashes.data[i]);
+        filter->heads[i] = self->heads.data[i];
+    }
     *out = (Chunk){.values = filter};
 done:
     scope_close(own);
@@ -131,24 +152,47 @@ static Status count_lookup(Ctx *ctx, const StoredKeysQuestion *question, uint32_
 
 /* --- asking --------------------------------------------------------------------------------- */
 
+static bool may_have_key(const Filter *filter, Str key)
+{
+    uint64_t hash = hash_str(key), bits = bits_of(hash);
+
+    return (*word_of(filter, hash) & bits) == bits;
+}
+
+static bool may_have_range(const Filter *filter, Str low, Str high)
+{
+    uint64_t least = ros_key_head(low, filter->shared_bytes);
+    uint32_t first = 0;
+
+    for (uint32_t end = filter->heads_count; first < end;) {
+        uint32_t middle = first + (end - first) / 2;
+
+        if (filter->heads[middle] < least)
+            first = middle + 1;
+        else
+            end = middle;
+    }
+    return first < filter->heads_count &&
+           filter->heads[first] <= ros_key_head(high, filter->shared_bytes);
+}
+
 Status stored_keys_ask(Ctx *ctx, const StoredKeysQuestion *question, bool *may_have)
 {
     RosFile *file = question->file;
     uint32_t group = ros_file_group_of_key(file, question->key);
 
     *may_have = true;
-    if (group == UINT32_MAX || str_compare(question->key, file->last_key) > 0)
+    if (group == UINT32_MAX || str_compare(question->end.ptr ? question->end : question->key,
+                                           group_bound(file, group)) > 0)
         return OK;
     const Chunk *chunk = column_cache_peek(file->store->cache, &file->stored_keys[group].slot);
     const Filter *filter = chunk ? chunk->values : NULL;
     /* TABLE-2 */
     bool serves = filter && filter->floor <= question->floor &&
                   filter->flushed_ts >= question->view->stored_ts;
-    if (serves) {
-        uint64_t hash = hash_str(question->key), bits = bits_of(hash);
-
-        *may_have = (*word_of(filter, hash) & bits) == bits;
-    }
+    if (serves)
+        *may_have = question->end.ptr ? may_have_range(filter, question->key, question->end)
+                                      : may_have_key(filter, question->key);
     if (chunk)
         column_cache_unpin(chunk);
     if (!*may_have)

@@ -56,9 +56,9 @@ static Status filter_wos(Ctx *ctx, const Snapshot *snapshot, Str key, Found *whe
 {
     if (!where->ask_wos || !where->file || snapshot->manifest || snapshot->no_fast_paths)
         return OK;
-    return stored_keys_ask(ctx,
-                           &(StoredKeysQuestion){snapshot->view, where->file, key, where->floor},
-                           &where->ask_wos);
+    StoredKeysQuestion question = {snapshot->view, where->file, key, .floor = where->floor};
+
+    return stored_keys_ask(ctx, &question, &where->ask_wos);
 }
 
 static Status get_from_file(Ctx *ctx, Scope *scope, RosFile *file, Str key, Str *row, bool *found)

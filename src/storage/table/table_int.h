@@ -22,6 +22,8 @@ typedef struct TableMergeSpec {
     Timestamp floor;
     /* Deletions are given too, with a row whose ptr is NULL. */
     bool tombstones;
+    /* Tier 3 is known to have nothing in the range that is above the floor. */
+    bool skips_wos;
 } TableMergeSpec;
 
 /* Its memory and tier 3's cursor belong to `scope`; the range's bytes are copied. */

@@ -172,7 +172,7 @@ Status table_merge_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot,
         refill_delta(source);
         keep_if_any(merge, source);
     }
-    if (view_asks_wos(view, spec->floor)) {
+    if (!spec->skips_wos && view_asks_wos(view, spec->floor)) {
         source = next_source(merge);
         TRY(open_wos(ctx, scope, merge, source));
         merge->has_wos = !source->at_end;

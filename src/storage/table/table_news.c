@@ -114,7 +114,8 @@ Status news_open_on(Ctx *ctx, Scope *scope, NewsReader *reader, const Snapshot *
     TableMergeSpec merge = {.relation = spec->relation,
                             .range = spec->range,
                             .descending = spec->descending,
-                            .tombstones = spec->table != NULL};
+                            .tombstones = spec->table != NULL,
+                            .skips_wos = spec->skips_wos};
     bool equal;
 
     if (spec->table)

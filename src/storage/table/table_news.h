@@ -22,6 +22,7 @@ typedef struct NewsSpec {
     bool descending;
     const RosTable *table; /* NULL: tier 5 has nothing of it, so deletions do not matter */
     uint32_t segment;      /* of the table; the range lies in it */
+    bool skips_wos;        /* as in TableMergeSpec */
     /* The row group that the range lies in, if its news may be gathered, and all keys that belong
        to it. NULL: they may not. */
     RosFile *file;

@@ -9,6 +9,7 @@
 #include "storage/table/table_walk.h"
 
 #include "base/scratch.h"
+#include "storage/table/stored_keys.h"
 #include "types/compare.h"
 
 #define BLOCK_FIRST   64
@@ -93,6 +94,21 @@ static KeyRange group_range(const TableWalk *walk, uint32_t group)
     return range;
 }
 
+/* Clears *may_have if tier 3 is known to have no news in the range of a walk through few rows. */
+static Status filter_wos(Ctx *ctx, const TableWalk *walk, bool *may_have)
+{
+    const Snapshot *snapshot = walk->snapshot;
+
+    if (!walk->file || !walk->few || !walk->range.has_high || snapshot->manifest ||
+        snapshot->no_fast_paths)
+        return OK;
+    StoredKeysQuestion question = {snapshot->view, walk->file, walk->range.low, walk->range.high,
+                                   walk->table->segments[walk->segment].through};
+
+    return view_asks_wos(snapshot->view, question.floor) ? stored_keys_ask(ctx, &question, may_have)
+                                                         : OK;
+}
+
 static Status open_news(Ctx *ctx, TableWalk *walk)
 {
     NewsSpec spec = {.relation = walk->relation,
@@ -100,7 +116,12 @@ static Status open_news(Ctx *ctx, TableWalk *walk)
                      .descending = walk->spec.descending,
                      .table = walk->table,
                      .segment = walk->segment};
+    bool asks_wos = true;
+    Status st = filter_wos(ctx, walk, &asks_wos);
 
+    if (st != OK)
+        return st;
+    spec.skips_wos = !asks_wos;
     if (walk->by_group) {
         spec.file = walk->file;
         spec.group = walk->group;
