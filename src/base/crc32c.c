@@ -8,11 +8,46 @@
 #if defined(__SSE4_2__)
 #include <nmmintrin.h>
 
+/* The instruction takes three cycles, so three stripes are summed at once. They fill a page. */
+#define STRIPE_BYTES ((size_t)1360)
+/* x^(8 * STRIPE_BYTES) modulo the polynomial, with its bits reflected. */
+#define STRIPE_POWER 0xd6a79573u
+
+/* The state after a stripe of zeros. */
+static uint32_t skip_stripe(uint32_t state)
+{
+    uint32_t product = 0, power = STRIPE_POWER;
+
+#pragma GCC unroll 32
+    for (int bit = 31; bit >= 0; bit--) {
+        product ^= power & -(state >> bit & 1);
+        power = power >> 1 ^ (0x82f63b78u & -(power & 1));
+    }
+    return product;
+}
+
+static uint32_t sum_stripes(uint32_t before, const unsigned char *at)
+{
+    uint64_t states[3] = {before, 0, 0}, word;
+
+    for (size_t i = 0; i < STRIPE_BYTES; i += sizeof word) {
+#pragma GCC unroll 3
+        for (size_t stripe = 0; stripe < 3; stripe++) {
+            memcpy(&word, at + stripe * STRIPE_BYTES + i, sizeof word);
+            states[stripe] = _mm_crc32_u64(states[stripe], word);
+        }
+    }
+    return skip_stripe(skip_stripe((uint32_t)states[0]) ^ (uint32_t)states[1]) ^
+           (uint32_t)states[2];
+}
+
 uint32_t crc32c(uint32_t crc, const void *bytes, size_t count)
 {
     const unsigned char *at = bytes;
     uint64_t state = ~crc;
 
+    for (; count >= 3 * STRIPE_BYTES; count -= 3 * STRIPE_BYTES, at += 3 * STRIPE_BYTES)
+        state = sum_stripes((uint32_t)state, at);
     for (; count >= 8; count -= 8, at += 8) {
         uint64_t word;
 

@@ -38,11 +38,25 @@ static void pieces_give_the_same_as_the_whole(void **state)
                          crc32c(0, text, length));
 }
 
+static void long_inputs_give_what_their_single_bytes_do(void **state)
+{
+    static unsigned char bytes[9000];
+    uint32_t expected = 0;
+
+    (void)state;
+    for (uint32_t i = 0; i < sizeof bytes; i++) {
+        bytes[i] = (unsigned char)(i * i >> 3);
+        expected = crc32c(expected, &bytes[i], 1);
+        assert_int_equal(crc32c(0, bytes, i + 1), expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rfc_3720_examples_agree),
         cmocka_unit_test(pieces_give_the_same_as_the_whole),
+        cmocka_unit_test(long_inputs_give_what_their_single_bytes_do),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
