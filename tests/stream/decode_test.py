@@ -4,9 +4,11 @@
 
     tests/stream/decode_test.py PROGRAM [TEST...]"""
 
+import itertools
 import subprocess
+import threading
 
-from streams import ShardedServer, changes, expect, expect_equal, peer, postgres, wire
+from streams import BACKGROUND, STEADY, ShardedCluster, ShardedServer, changes, expect, expect_equal, peer, postgres, wire
 
 PUBLICATIONS = ["p", "filtered", "filtered,inserts", "root", "everything"]
 SETUP = """CREATE SCHEMA s;
@@ -120,6 +122,38 @@ def test_changes_have_positions_of_their_own(program):
         expect_equal(one.rows("SELECT count(*), count(DISTINCT lsn) FROM pg_logical_slot_peek_binary_changes('s', NULL, NULL, "
                               "'proto_version', '1', 'publication_names', 'p') WHERE get_byte(data, 0) IN (ascii('I'), ascii('C'))"),
                      [[str(rows + 1 + 2 * 5000)] * 2])
+
+
+def test_changes_in_sets_have_positions_of_their_own(program):
+    """Large transactions commit on the leader and on a follower, beside small ones in all sets."""
+    rows, rounds = 40000, 6
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        leader, follower, _ = cluster.roles()
+        (follower.disk / "eager-leases").touch()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 3); CREATE TABLE large (k int) WITH (shards = 1);"
+                    "CREATE PUBLICATION p FOR TABLE t, large")
+        cluster.await_shards()
+        leader.rows("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+        keys, stop = itertools.count(), threading.Event()
+
+        def insert(node):
+            with node.connect() as client:
+                while not stop.is_set():
+                    client.rows(f"INSERT INTO t SELECT {next(keys)} * 1000 + g FROM generate_series(1, {next(keys) % 3 * 10 + 1}) g")
+        workers = [BACKGROUND.submit(insert, node) for node in cluster.nodes * 2]
+        try:
+            for node in (leader, follower) * (rounds // 2):
+                node.rows(f"INSERT INTO large SELECT generate_series(1, {rows})")
+        finally:
+            stop.set()
+        for worker in workers:
+            worker.result()
+        changes_count = leader.rows("SELECT count(*) FROM t")[0][0]
+        expect_equal(leader.rows("""SELECT count(*) FILTER (WHERE kind = 'I'), count(*) FILTER (WHERE lsn <= previous)
+            FROM (SELECT chr(get_byte(data, 0)) AS kind, lsn, lag(lsn) OVER (ORDER BY n) AS previous
+                  FROM pg_logical_slot_peek_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')
+                       WITH ORDINALITY AS m (lsn, xid, data, n)
+                  WHERE get_byte(data, 0) IN (ascii('I'), ascii('C'))) s"""), [[str(int(changes_count) + rows * rounds), "0"]])
 
 
 def test_sharded(program):

@@ -46,9 +46,9 @@ done:
     return st;
 }
 
-/* STREAM-4. Debezium resumes by dropping messages up to the one with its start position. Close
-   commits in sets have overlapping positions, so that could match a change which it has never seen.
- */
+/* STREAM-4. Debezium resumes by dropping messages up to the one with its start position. That
+   could match a change which it has never seen: a confirmed position can lie among those of the
+   next commit, and the positions of commits that 0.2.0 journalled can overlap. */
 static Status protect_start(Ctx *ctx, Scope *scope, SlotReader *self, const Snapshot *snapshot)
 {
     Status st = OK;

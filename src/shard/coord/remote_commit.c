@@ -2,8 +2,9 @@
 //
 // Committing the branches. One that is alone commits in one phase. If one can be the anchor, the
 // others prepare, and it commits with the record. Otherwise all that hold writes or locks prepare,
-// and the home leader logs the record; an anchor whose window has passed commits in that way too.
-// tests/shard/commit.pml and anchor.pml are the models.
+// and the home leader logs the record; an anchor whose window has passed commits in that way too,
+// and so does a transaction with changes for a stream. tests/shard/commit.pml and anchor.pml are
+// the models.
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
 #include "shard/set/participant.h"
@@ -244,7 +245,8 @@ static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
     Timestamp ts = 0;
     CallResult result;
 
-    delegated_request(self, CALL_OPEN_COMMIT);
+    bytes_put_u64(delegated_request(self, CALL_OPEN_COMMIT),
+                  writeset_mark(txn_profile(self->txn).writes));
     TRY(delegated_call(ctx, self, NULL));
     self->commit.name = txn_name_decode(reply);
     TRY(call_check(ctx, reply));
@@ -306,7 +308,9 @@ Status remote_find_participants(Ctx *ctx, RemoteTxn *self, SetList *out)
 Status remote_prepare(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
-    bool commits_locally = txn_profile(self->txn).commits_locally, has_committed = false;
+    /* SHARD-22 */
+    bool needs_home = txn_profile(self->txn).commits_locally || self->may_have_journaled;
+    bool has_committed = false;
     SetList sets;
 
     list_participants(self, &sets);
@@ -320,15 +324,14 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self)
     TRY(remote_find_participants(ctx, self, &sets));
     if (sets.count == 0)
         goto done;
-    if (shard_on_event_loop() &&
-        (sets.count > 1 || commits_locally || !txn_profile(self->txn).waiter))
+    if (shard_on_event_loop() && (sets.count > 1 || needs_home || !txn_profile(self->txn).waiter))
         TRY(shard_to_pool(ctx));
     remote_block(self);
-    bool is_anchored = sets.count > 1 && !commits_locally && can_anchor(self->coordinator, &sets);
+    bool is_anchored = sets.count > 1 && !needs_home && can_anchor(self->coordinator, &sets);
     TRY(open_branches(ctx, self, &sets, is_anchored));
     if (is_anchored)
         TRY(prepare_others(ctx, self, &sets));
-    if (sets.count == 1 && !commits_locally)
+    if (sets.count == 1 && !needs_home)
         TRY(commit_alone(ctx, self, sets.ids[0], &has_committed));
     if (!has_committed && shard_on_event_loop())
         TRY(shard_to_pool(ctx));

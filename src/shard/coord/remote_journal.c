@@ -25,6 +25,7 @@ Status remote_journal(Ctx *ctx, RemoteTxn *self, const KeyPlace *near, const Row
     key[op->key.len] = (char)set;
     routed.key = str_make(key, sizeof key);
     remote_queue(self, set, &routed, txn_profile(self->txn).mark); /* undone with the row */
+    self->may_have_journaled = true;
 done:
     return remote_leave(self, st);
 }

@@ -74,6 +74,7 @@ struct RemoteTxn {
     RemoteBranch *branches[SETS_MAX];
     bool has_lost_branch; /* it can only be rolled back as a whole */
     bool has_changed_maps, is_waiting;
+    bool may_have_journaled; /* it may have written to a set's change journal (SHARD-22) */
 
     RelationId batch_relation; /* of the queued operations that can be refused; 0: none */
     bool batch_failed;

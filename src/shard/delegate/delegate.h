@@ -38,6 +38,7 @@ typedef struct Proxy {
     int64_t confirmed_ns, reported_ns;
     RemoteWait wait;
     OpenCommit commit; /* name zero: none */
+    WriteMark mark;    /* of the transaction's writes, when its commit began */
 } Proxy;
 
 typedef struct Grantee {

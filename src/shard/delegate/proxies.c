@@ -209,6 +209,7 @@ Status proxies_serve_wait(Ctx *ctx, Served *call)
 
 static Status open_commit(Ctx *ctx UNUSED, Served *call, Proxy *proxy)
 {
+    proxy->mark = call->body.rest.len ? bytes_take_u64(&call->body) : 0; /* 0.2.0 sends none */
     outcomes_close(call->coordinator, &proxy->commit);
     outcomes_open(call->coordinator, &proxy->commit);
     strbuf_append_str(call->reply, txn_name_key(&proxy->commit.name));
@@ -240,6 +241,7 @@ static Status record(Ctx *ctx, Served *call, Proxy *proxy)
     if (st != OK)
         txn_abort(txn);
     TRY(st);
+    writeset_skip_to((WriteSet *)txn_profile(txn).writes, proxy->mark); /* SHARD-22 */
     st = txn_commit(ctx, txn, &ts);
     if (st == E_SERIALIZATION_FAILURE)
         goto done;

@@ -85,6 +85,7 @@ Status transfer_adopt(Ctx *ctx, RemoteTxn *self, bool has_snapshot)
     while (is_whole && state.rest.len && !state.bad)
         is_whole = adopt_branch(ctx, self, &claim, &state);
     self->has_lost_branch = !is_whole || state.bad;
+    self->may_have_journaled = true; /* the state does not tell */
     self->arrival.len = 0;
     error_clear(ctx);
     return remote_leave(self, self->has_lost_branch ? storage_leader_changed(ctx) : OK);

@@ -368,7 +368,9 @@ static Status begin_commit(Ctx *ctx, Storage *storage, WriteSet *set, Commit *co
     TRY(storage_note_loads(ctx, set));
     commit->payload_bytes = writeset_encoded_bytes(set);
     commit->set_bytes = writeset_bytes(set);
-    if (writeset_has_relation(set, RELATION_JOURNAL))
+    /* A commit record stands for the journal entries that its transaction has in sets. */
+    if (writeset_has_relation(set, RELATION_JOURNAL) ||
+        writeset_has_relation(set, RELATION_SHARD_OUTCOMES))
         commit->positions_count = writeset_mark(set) + JOURNAL_SPARE_POSITIONS;
     commit->set_weight = storage_weight(commit->set_bytes, writeset_heap_bytes(set));
     TRY(throttle(ctx, storage, commit->payload_bytes));
