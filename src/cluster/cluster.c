@@ -339,11 +339,12 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
 ClusterView cluster_view(const Cluster *cluster)
 {
     ClusterView view = {.self = atomic_load(&cluster->id), .leader = atomic_load(&cluster->leader)};
-    int64_t lease_ns = atomic_load(&cluster->lease.until_ns);
 
     view.term = atomic_load(&cluster->term);
     view.is_damaged = atomic_load(&cluster->repair.is_damaged);
-    view.has_lease = lease_ns && clock_boot_ns() < lease_ns; /* CLUSTER-2 */
+    /* CLUSTER-2. A follower saves reading the clocks. */
+    view.has_lease = atomic_load(&cluster->lease.until_ns) &&
+                     lease_is_held(&cluster->lease, clock_boot_ns(), clock_wall_us());
     /* Before the role, which changes before a transfer's end clears this. */
     bool is_handing_over = atomic_load(&cluster->leadership.is_handing_over);
     view.role = view.self ? engine_role(cluster->engine) : CLUSTER_CHANGING;

@@ -31,7 +31,7 @@ typedef struct Round {
     uint64_t number;
     uint64_t ticket;
     uint64_t lease_epoch;
-    int64_t began_ns;
+    int64_t began_ns, began_wall_us;
 } Round;
 
 static bool has_failed(Cluster *cluster)
@@ -160,7 +160,7 @@ static void read_ready(void *arg, Str context, uint64_t index)
     if (round.run != cluster->self.run)
         return;
     if (cluster->leadership.term)
-        lease_extend(&cluster->lease, round.lease_epoch, round.began_ns);
+        lease_extend(&cluster->lease, round.lease_epoch, round.began_ns, round.began_wall_us);
     engine_await(cluster->engine, round.ticket, index);
 }
 
@@ -300,7 +300,8 @@ static void start_round(Cluster *cluster)
                    .number = ++cluster->rounds.count,
                    .ticket = atomic_load(&cluster->rounds.requested),
                    .lease_epoch = cluster->lease.epoch,
-                   .began_ns = clock_boot_ns()};
+                   .began_ns = clock_boot_ns(),
+                   .began_wall_us = clock_wall_us()};
 
     cluster->rounds.started = round.ticket;
     cluster->rounds.began_ns = round.began_ns;

@@ -16,10 +16,20 @@ void lease_init(Lease *lease, int64_t now_ns)
     *lease = (Lease){.promised_until_ns = now_ns + LEASE_NS};
 }
 
-void lease_extend(Lease *lease, uint64_t epoch, int64_t began_ns)
+void lease_extend(Lease *lease, uint64_t epoch, int64_t began_ns, int64_t began_wall_us)
 {
-    if (epoch == lease->epoch && !is_released(epoch))
-        atomic_store(&lease->until_ns, began_ns + LEASE_NS - LEASE_NS / DRIFT_SHARE);
+    int64_t length_ns = LEASE_NS - LEASE_NS / DRIFT_SHARE;
+
+    if (epoch != lease->epoch || is_released(epoch))
+        return;
+    atomic_store(&lease->until_wall_us, began_wall_us + length_ns / 1000);
+    atomic_store(&lease->until_ns, began_ns + length_ns);
+}
+
+bool lease_is_held(const Lease *lease, int64_t now_ns, int64_t now_wall_us)
+{
+    return now_ns < atomic_load(&lease->until_ns) &&
+           now_wall_us < atomic_load(&lease->until_wall_us);
 }
 
 void lease_revoke(Lease *lease, bool released)

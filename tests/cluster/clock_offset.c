@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A preloaded library that shifts one process's wall clock by the seconds in the file that
-// CLOCK_OFFSET_FILE names (a little-endian int64), so that a test can make that clock jump.
+// A preloaded library that changes one process's clocks as the file that CLOCK_OFFSET_FILE names
+// says, so that a test can make the wall clock jump, or the boot clock stand still.
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -10,17 +10,21 @@
 #include <time.h>
 #include <unistd.h>
 
-static const volatile int64_t *offset_s;
+/* The file's contents. */
+static const volatile struct {
+    int64_t wall_offset_s;
+    int64_t frozen_boot_ns; /* 0: it runs */
+} * clocks;
 
 __attribute__((constructor)) static void map_offset(void)
 {
     const char *path = getenv("CLOCK_OFFSET_FILE");
     int fd = path ? open(path, O_RDONLY) : -1;
-    void *mapped = mmap(NULL, sizeof *offset_s, PROT_READ, MAP_SHARED, fd, 0);
+    void *mapped = mmap(NULL, sizeof *clocks, PROT_READ, MAP_SHARED, fd, 0);
 
     if (mapped == MAP_FAILED)
         abort();
-    offset_s = mapped;
+    clocks = mapped;
     close(fd);
 }
 
@@ -29,7 +33,10 @@ __attribute__((visibility("default"))) int clock_gettime(clockid_t clock, struct
 {
     int result = (int)syscall(SYS_clock_gettime, clock, now);
 
-    if (clock == CLOCK_REALTIME && offset_s)
-        now->tv_sec += *offset_s;
+    if (clock == CLOCK_REALTIME && clocks)
+        now->tv_sec += clocks->wall_offset_s;
+    int64_t frozen_ns = clock == CLOCK_BOOTTIME && clocks ? clocks->frozen_boot_ns : 0;
+    if (frozen_ns)
+        *now = (struct timespec){frozen_ns / 1000000000, frozen_ns % 1000000000};
     return result;
 }

@@ -84,12 +84,18 @@ class Node:
         return self
 
     def with_own_clock(self):
-        self.log.with_suffix(".clock").write_bytes(bytes(8))
+        self.log.with_suffix(".clock").write_bytes(bytes(16))
         return self.preload("clock_offset", CLOCK_OFFSET_FILE=str(self.log.with_suffix(".clock")))
 
     def shift_clock(self, seconds):
         with open(self.environment["CLOCK_OFFSET_FILE"], "r+b") as file:
             file.write(struct.pack("<q", seconds))
+
+    def freeze_boot_clock(self):
+        """As in a virtual machine that is frozen, and whose wall clock alone is corrected afterwards."""
+        with open(self.environment["CLOCK_OFFSET_FILE"], "r+b") as file:
+            file.seek(8)
+            file.write(struct.pack("<q", time.clock_gettime_ns(time.CLOCK_BOOTTIME)))
 
     def launch(self, *flags):
         """Starts a server with just these flags."""

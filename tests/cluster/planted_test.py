@@ -21,7 +21,7 @@ BUGS = {
         "bool confirmed = true;\n    bool closed"),
     "deposed_read": (
         "a deposed leader answers reads",
-        "src/cluster/cluster.c", "lease_ns && clock_boot_ns() < lease_ns;", "lease_ns != 0;"),
+        "src/cluster/cluster.c", "lease_is_held(&cluster->lease, clock_boot_ns(), clock_wall_us());", "true;"),
     "unsynced_vote": (
         "a vote is sent before it is synced",
         "src/cluster/log/raft_log.c", "TRY(write_record(ctx, log, hard, &(RaftEntry){0}));",

@@ -466,6 +466,21 @@ def test_the_lease_has_no_gaps_between_slow_ticks(program):
             wait_for(lambda: all(reads_without_a_quorum() for _ in range(5)), "five reads in a row")
 
 
+def test_the_lease_ends_although_the_boot_clock_stands_still(program):
+    with Cluster(program, size=0, flags=STEADY) as cluster:
+        for _ in range(3):
+            cluster.new().with_own_clock().start().ready()
+        cluster.settle()
+        leader, *followers = cluster.roles()
+        with leader.connect() as client:
+            client.rows("CREATE TABLE t (a int); TABLE t; SET statement_timeout = 300")
+            leader.freeze_boot_clock()
+            for node in followers:
+                node.pause()
+            leader.shift_clock(60)
+            same(error(client, "TABLE t"), "57014")
+
+
 def test_reconnecting_clients_do_not_delay_a_stop(program):
     with Cluster(program, size=1, flags=STEADY) as cluster:
         node = cluster.leader()

@@ -143,7 +143,7 @@ typedef struct Holder {
     int64_t eager_from_ns; /* after a wait for EAGER_LEASES was in vain */
     uint64_t term;
     Timestamp epoch, recalled_epoch;
-    int64_t until_ns; /* boot time */
+    int64_t until_ns, until_wall_us; /* by the boot clock, and by the wall clock */
     Timestamp clock_offset, limit_ts;
     Scope *scope;
     U64Map *leases; /* by database */

@@ -16,11 +16,17 @@ Timestamp holder_now_locked(const Holder *self)
     return MAX(MIN(ts, self->limit_ts), floor_ts);
 }
 
+/* Like the leader's lease, a delegation ends by either clock (cluster/lease.h). */
+static bool has_expired_locked(const Holder *self)
+{
+    return clock_boot_ns() >= self->until_ns || clock_wall_us() >= self->until_wall_us;
+}
+
 bool holder_is_valid_locked(const Holder *self)
 {
     const Coordinator *coordinator = self->coordinator;
 
-    return self->epoch > self->recalled_epoch && clock_boot_ns() < self->until_ns &&
+    return self->epoch > self->recalled_epoch && !has_expired_locked(self) &&
            self->term == coordinator_term(coordinator) &&
            storage_durable_ts(coordinator->node->storage) >= self->epoch;
 }
@@ -28,9 +34,9 @@ bool holder_is_valid_locked(const Holder *self)
 bool holder_has_lapsed_locked(const Holder *self)
 {
     const ShardService *service = self->coordinator->service;
-    int64_t late_ns = clock_boot_ns() - self->until_ns;
 
-    if (LIKELY(late_ns < 0) || late_ns > LAPSE_NS || self->epoch <= self->recalled_epoch)
+    if (LIKELY(!has_expired_locked(self)) || clock_boot_ns() - self->until_ns > LAPSE_NS ||
+        self->epoch <= self->recalled_epoch)
         return false;
     ClusterView view = shard_home_view(service);
     return view.term == self->term && view.leader &&
@@ -40,7 +46,8 @@ bool holder_has_lapsed_locked(const Holder *self)
 // --- renewing -----------------------------------------------------------------------------------
 
 /* Returns whether it has all that it wants. */
-static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
+static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns,
+                              int64_t sent_wall_us)
 {
     uint64_t term = bytes_take_u64(reply);
     Timestamp epoch = bytes_take_u64(reply), limit_ts = bytes_take_u64(reply);
@@ -56,6 +63,7 @@ static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns)
     self->epoch = epoch;
     self->limit_ts = limit_ts;
     self->until_ns = sent_ns + DELEGATION_NS;
+    self->until_wall_us = sent_wall_us + DELEGATION_NS / 1000;
     self->clock_offset = MAX(self->clock_offset, clock_ts - elapsed);
     condition_broadcast(&self->renewed);
     return held_leases_renew(self, reply);
@@ -81,7 +89,7 @@ static bool renew_locked(Holder *self, Call *call)
 {
     ClusterView view = shard_home_view(self->coordinator->service);
     StrBuf *request = call_begin(call, CALL_RENEW);
-    int64_t sent_ns = clock_boot_ns();
+    int64_t sent_ns = clock_boot_ns(), sent_wall_us = clock_wall_us();
     Ctx ctx;
 
     bytes_put_u32(request, view.self);
@@ -97,7 +105,7 @@ static bool renew_locked(Holder *self, Call *call)
     call_send(call, view.leader);
     bool is_granted = call_receive(&ctx, call) == CALL_OK;
     mutex_lock(&self->mutex);
-    is_granted = is_granted && take_grant_locked(self, &call->reply, sent_ns);
+    is_granted = is_granted && take_grant_locked(self, &call->reply, sent_ns, sent_wall_us);
     ctx_free(&ctx);
     return is_granted;
 }
