@@ -6,6 +6,7 @@
 // the model. See branch.h.
 #include "bucket/branch.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/random.h"
@@ -45,16 +46,34 @@ typedef struct Cut {
 
 /* --- legal holds ---------------------------------------------------------------------------- */
 
-/* OBJ-13 */
+/* For a drop or a reset. They are also the remedy for a lost head, which is read as empty. */
+static Status read_last_head(Ctx *ctx, Stores *stores, const Branch *branch, Head *out)
+{
+    StoreTag tag;
+    Status st = head_read_of(ctx, stores, branch, out, &tag);
+
+    if (!head_is_lost(st))
+        return st;
+    error_clear(ctx);
+    *out = (Head){0};
+    return OK;
+}
+
+/* OBJ-13: either record is enough, so the loss of one object releases no hold. */
 static Status find_legal_hold(Ctx *ctx, Stores *stores, const Branch *branch, bool *out)
 {
+    Status st = OK;
+    Head *head = mem_alloc(sizeof *head);
     StrBuf bytes = {0};
     StoreTag tag = {0};
-    Status st = stores_get_tagged(ctx, stores, key_of_group(FOLDER_LEGAL_HOLDS, branch->group).text,
-                                  &bytes, &tag);
 
-    *out = *tag.text != '\0';
+    TRY(read_last_head(ctx, stores, branch, head));
+    TRY(stores_get_tagged(ctx, stores, key_of_group(FOLDER_LEGAL_HOLDS, branch->group).text, &bytes,
+                          &tag));
+    *out = head->has_legal_hold || *tag.text != '\0';
+done:
     strbuf_free(&bytes);
+    mem_free(head);
     return st;
 }
 
@@ -70,19 +89,6 @@ static Status refuse_legal_hold(Ctx *ctx, Stores *stores, const Branch *branch)
     error_hint(ctx, "A superuser releases a hold with DROP TRIGGER on that branch. The view "
                     "dbaspot.legal_holds lists those of a database.");
     return E_NOT_IN_PREREQUISITE_STATE;
-}
-
-/* For a drop or a reset. They are also the remedy for a lost head, which is read as empty. */
-static Status read_last_head(Ctx *ctx, Stores *stores, const Branch *branch, Head *out)
-{
-    StoreTag tag;
-    Status st = head_read_of(ctx, stores, branch, out, &tag);
-
-    if (!head_is_lost(st))
-        return st;
-    error_clear(ctx);
-    *out = (Head){0};
-    return OK;
 }
 
 /* Gives a running owner the time to tell of a hold that has just been placed or released. */
@@ -175,7 +181,7 @@ static void derive(Head *head, uint32_t group, Timestamp at_ts)
     head->token = head->counter = head->sequence = head->cluster_id = head->term = 0;
     head->state = HEAD_RELEASED;
     head->origin = ORIGIN_BRANCH;
-    head->commits_to_store = head->is_behind = false;
+    head->commits_to_store = head->is_behind = head->has_legal_hold = false;
     head->address[0] = '\0';
     head->settled = (ObjectId){0};
     memset(head->pins, 0, sizeof head->pins);

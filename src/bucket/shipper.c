@@ -198,7 +198,15 @@ done:
     return st;
 }
 
-/* OBJ-13: the mark is in the store before the commit that places a hold. */
+static void note_legal_hold(Bucket *bucket, bool has_legal_hold)
+{
+    mutex_lock(&bucket->mutex);
+    bucket->version += bucket->head->has_legal_hold != has_legal_hold;
+    bucket->head->has_legal_hold = has_legal_hold;
+    mutex_unlock(&bucket->mutex);
+}
+
+/* OBJ-13: both records are in the store no later than the commit that places a hold. */
 static Status mark_legal_holds(Ctx *ctx, Shipper *self)
 {
     Status st = OK;
@@ -215,6 +223,7 @@ static Status mark_legal_holds(Ctx *ctx, Shipper *self)
     if (self->holds == HOLDS_SOME && self->stored_holds != HOLDS_SOME) {
         self->stored_holds = HOLDS_UNKNOWN;
         TRY(stores_put(ctx, bucket->stores, key.text, STR("\n")));
+        note_legal_hold(bucket, true);
         self->stored_holds = HOLDS_SOME;
     }
 done:
@@ -230,6 +239,8 @@ static Status unmark_legal_holds(Ctx *ctx, Shipper *self)
     if (self->holds != HOLDS_NONE || self->stored_holds == HOLDS_NONE)
         return OK;
     self->stored_holds = HOLDS_UNKNOWN;
+    note_legal_hold(bucket, false);
+    TRY(owner_sync(ctx, bucket, false));
     TRY(stores_erase(ctx, bucket->stores,
                      key_of_group(FOLDER_LEGAL_HOLDS, bucket->local.group).text));
     self->stored_holds = HOLDS_NONE;

@@ -145,6 +145,34 @@ def test_a_legal_hold_protects_its_branch(site):
 
 
 @case
+def test_a_legal_hold_outlasts_the_loss_of_an_object(site):
+    main = site.open("main")
+    sql(main, "select dbaspot_create_branch('shop')")
+    main.stop()
+    for commit_to in ("store", "disk"):
+        shop = site.open("shop", "--branch", "shop", "--commit-to", commit_to)
+        sql(shop, "create table if not exists mail (v int)",
+            "create trigger held before delete on mail for each row execute function dbaspot_legal_hold()")
+        stored(shop)
+        kill(shop)
+        marker, = (site.store / "legal_holds").iterdir()
+        for lost in (marker, site.store / "heads" / marker.name):
+            whole = lost.read_bytes()
+            lost.unlink()
+            site.branch("drop", "shop", fails="legal hold")
+            site.branch("reset", "shop", fails="legal hold")
+            lost.write_bytes(whole)
+        marker.unlink()
+        site.collect()
+        site.branch("drop", "shop", fails="legal hold")
+        shop = site.open("shop")
+        wait_for(marker.exists, "a new marker")
+        sql(shop, "drop trigger held on mail")
+        shop.stop()
+    site.branch("drop", "shop")
+
+
+@case
 def test_bad_requests(site):
     server = site.open("a")
     sql(server, "select dbaspot_create_branch('dev')")

@@ -4,8 +4,10 @@
 // holes from its oldest checkpoint on. See head.h.
 #include "bucket/format/head.h"
 
-#define CHECKPOINT_BYTES (OBJECT_ID_SIZE + 4 * sizeof(uint64_t))
-#define SPAN_BYTES       (OBJECT_ID_SIZE + sizeof(uint64_t))
+#define CHECKPOINT_BYTES   (OBJECT_ID_SIZE + 4 * sizeof(uint64_t))
+#define SPAN_BYTES         (OBJECT_ID_SIZE + sizeof(uint64_t))
+/* This follows the envelope, where 0.2.0 ignores it. That release refuses another field inside. */
+#define LEGAL_HOLD_TRAILER "legal hold\n"
 
 void head_encode(StrBuf *out, const Head *head)
 {
@@ -50,6 +52,8 @@ void head_encode(StrBuf *out, const Head *head)
     bytes_put_u64(out, head->term);
     bytes_put_u64(out, (uint64_t)head->wake_ended_us);
     envelope_end(out, start);
+    if (head->has_legal_hold)
+        strbuf_append_str(out, STR(LEGAL_HOLD_TRAILER));
 }
 
 static uint32_t take_count(ByteReader *reader, size_t item_bytes, uint32_t max)
@@ -137,6 +141,8 @@ Status head_decode(Ctx *ctx, uint32_t group, Str bytes, Head *out)
     }
     if (reader.rest.len)
         out->wake_ended_us = (int64_t)bytes_take_u64(&reader);
+    out->has_legal_hold = bytes.len > 0;
+    reader.bad |= out->has_legal_hold && !str_is(bytes, LEGAL_HOLD_TRAILER);
     reader.bad |= out->group != group || out->state >= HEAD_STATES_COUNT ||
                   out->origin >= ORIGINS_COUNT || out->retention_us < 0 || out->wake_us < 0 ||
                   out->wake_ended_us < 0;

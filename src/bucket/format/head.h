@@ -50,6 +50,7 @@ typedef struct Head {
     bool
         commits_to_store; /* the owner acknowledges nothing that is not here, and renews the head */
     bool is_behind;       /* the owner is still uploading commits */
+    bool has_legal_hold;  /* OBJ-13 */
     uint32_t lag_ms;      /* how long it may wait before it uploads a commit */
     char address[HEAD_ADDRESS_SIZE]; /* where gateways reach it; may be empty */
     int64_t wake_us;                 /* when a released branch has work to do; 0: never */
