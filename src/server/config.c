@@ -50,6 +50,12 @@ static Status load_hba(Ctx *ctx, Config *config)
         return OK;
     TRY(files_read_all(ctx, config->scope, files_os(), path, &text));
     TRY(use_rules(ctx, config, text));
+    if (!hba_admits_anybody(config->hba)) {
+        st = error_raise(ctx, E_CONFIG_FILE, "the authentication rules in \"%s\" admit nobody",
+                         path);
+        error_hint(ctx, "The first matching rule applies. Add one that admits a client, or remove "
+                        "the file.");
+    }
 done:
     return st;
 }

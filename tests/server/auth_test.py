@@ -340,6 +340,21 @@ def test_rules_that_are_wrong(program):
             Client(server).close()
 
 
+def test_a_file_of_rules_that_admits_nobody(program):
+    with tempfile.TemporaryDirectory(prefix="dbaspot-server-test-") as directory:
+        rules = os.path.join(directory, "rules")
+        write_rules(rules, "host all all all trust")
+        with Server(program, "--hba-file", rules) as server:
+            for count, lines in enumerate(((), ("host all all all reject", "host all ann all trust")), 1):
+                write_rules(rules, *lines)
+                server.process.send_signal(signal.SIGHUP)
+                wait_for(lambda n=count: server.text().count("settings were not changed") == n, "the refusal")
+                Client(server).close()
+                result = subprocess.run([program, "server", "--data", directory + "/other", "--listen", "127.0.0.1:0",
+                                         "--hba-file", rules], capture_output=True, text=True, timeout=60, check=False)
+                expect(result.returncode == 1 and "admit nobody" in result.stderr, result.stderr)
+
+
 def test_limits(program):
     """Of all connections, of a role, of a database; some are kept for superusers."""
     with Server(program, "--max-connections", "6", "--superuser-reserved-connections", "2"
