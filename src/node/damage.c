@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "monitor/events.h"
 #include "node/index_check.h"
+#include "node/set_path.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/incident.h"
@@ -90,6 +91,7 @@ static void report_news(Job *job)
         const char *message = scope_printf(job->scope, "%s%s",
                                            news.has_ended ? "no longer true: " : "", news.message);
         add_event(job, (ClusterEvent){.kind = news.has_ended ? EVENT_RESOLUTION : EVENT_PROBLEM,
+                                      .set = node_set_of_path(node->dir, news.path),
                                       .message = str_from(message)});
     }
 }

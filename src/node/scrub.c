@@ -6,12 +6,11 @@
 #include "node/node_int.h"
 
 #include "node/index_check.h"
+#include "node/set_path.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "storage/replica/replica.h"
 #include "storage/verify.h"
-
-#include <stdlib.h>
 
 #define MS_NS        INT64_C(1000000)
 /* After opening. A server that restarts every day is scrubbed too. */
@@ -188,14 +187,8 @@ Status scrub_start(Job *job)
 /* False if it is another database's. *set is 0 for the node itself. */
 static bool is_of_node(const Scrub *scrub, const Node *node, uint32_t *set)
 {
-    static const char sets[] = "/" NODE_SETS_DIR "/";
-    size_t length = strlen(node->dir);
-    const char *dir = scrub->node->dir;
-    bool is_set =
-        strncmp(dir, node->dir, length) == 0 && strncmp(dir + length, sets, sizeof sets - 1) == 0;
-
-    *set = is_set ? (uint32_t)strtoul(dir + length + sizeof sets - 1, NULL, 10) : 0;
-    return is_set || scrub->node == node;
+    *set = node_set_of_path(node->dir, scrub->node->dir);
+    return *set != 0 || scrub->node == node;
 }
 
 Status scrub_write_view(Session *session, Ctx *ctx UNUSED, RowWriter *writer)

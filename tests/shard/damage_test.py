@@ -5,6 +5,7 @@
     tests/shard/damage_test.py PROGRAM [TEST...]"""
 
 import contextlib
+import functools
 import os
 import threading
 
@@ -130,6 +131,18 @@ def test_damage_does_not_spread_and_the_last_copies_stay(program):
         founder.rows("DROP TABLE t")
         founder.rows("CHECKPOINT")
         joiner.ready()
+
+
+def test_damage_names_its_set(program):
+    with ShardedCluster(program, size=1, flags=FLAGS) as cluster:
+        load(cluster, ", shard_key = 'k', shards = 1", "sets/*/ros/*.parquet")
+        node = cluster.leader()
+        path, _ = damage(node, "sets/*/ros/*.parquet")
+        check(cluster)
+        for text in ("SELECT set_id FROM dbaspot.problems WHERE kind = 'damaged_file'",
+                     f"SELECT DISTINCT set_id FROM dbaspot.events WHERE message ~ '{path.name}'"):
+            wait_for(functools.partial(node.local, text), text)
+            expect_equal(node.local(text), [[path.parent.parent.name]])
 
 
 def test_check_reads_the_raft_files(program):

@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "monitor/replication.h"
+#include "node/set_path.h"
 #include "os/incident.h"
 #include "shard/coord/coordinator.h"
 #include "shard/set/replicas.h"
@@ -113,7 +114,8 @@ static void add_incidents(const ShardService *service, Scope *scope, NodeReport 
                                         [INCIDENT_DAMAGED_INDEX] = PROBLEM_DAMAGED_INDEX,
                                         [INCIDENT_DISK_FULL] = PROBLEM_DISK_FULL};
     Incident *incidents;
-    uint32_t count = incidents_list(scope, cluster_directory(*service->home), &incidents);
+    const char *dir = cluster_directory(*service->home);
+    uint32_t count = incidents_list(scope, dir, &incidents);
 
     if (count == 0)
         return;
@@ -121,7 +123,7 @@ static void add_incidents(const ShardService *service, Scope *scope, NodeReport 
     report->notes = memcpy(notes, report->notes, report->notes_count * sizeof *notes);
     for (uint32_t i = 0; i < count; i++)
         notes[report->notes_count++] =
-            (Note){kinds[incidents[i].kind], i,
+            (Note){kinds[incidents[i].kind], node_set_of_path(dir, incidents[i].path),
                    scope_printf(scope, "on node %u, %s", shard_home_view(service).self,
                                 incident_kind_summary(incidents[i].kind)),
                    incidents[i].message};
