@@ -39,8 +39,9 @@ typedef struct ReplicationMonitor {
     ReplicationLink archive, standby;
     _Atomic bool is_standby; /* a thread follows a primary, and the next fields are in use */
     _Atomic bool wants_promotion, promotion_detaches;
-    bool (*is_primary_up)(void *arg); /* asks it, which may take seconds */
-    void *primary_arg;
+    bool (*is_primary_up)(void *server);             /* asks it, which may take seconds */
+    Status (*check_commits)(Ctx *ctx, void *server); /* fails if a promotion could lose some */
+    void *server;
 } ReplicationMonitor;
 
 ReplicationMonitor *replication_monitor_new(Scope *scope);

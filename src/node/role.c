@@ -64,6 +64,7 @@ done:
 static bool clear_pending(DirectoryRole *role, const void *arg UNUSED)
 {
     role->pending = (AttachmentChange){0};
+    role->was_promoted = false;
     return true;
 }
 
@@ -134,7 +135,7 @@ done:
     return st;
 }
 
-Status node_promote_directory(Ctx *ctx, const char *dir)
+Status node_promote_directory(Ctx *ctx, const char *dir, bool is_forced)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "promote");
@@ -143,8 +144,11 @@ Status node_promote_directory(Ctx *ctx, const char *dir)
     TRY(open_role(ctx, scope, dir, &role));
     if (!role.is_standby)
         FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "\"%s\" is not a standby's directory", dir);
+    if (!is_forced)
+        TRY(role_check_promotion(ctx, &role, NULL));
     TRY(mark_as_copy(ctx, dir));
-    role.is_standby = false;
+    role.is_standby = role.follows_shards = false;
+    role.was_promoted = true;
     /* Nothing shows here that the primary has stopped. */
     role.pending.attachment = ATTACHMENT_DETACH;
     TRY(role_write(ctx, dir, &role));

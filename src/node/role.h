@@ -17,6 +17,6 @@ Status node_role_settle(Ctx *ctx, Node *node);
 
 /* Both are for a closed directory. */
 Status node_attach_directory(Ctx *ctx, const char *dir);
-Status node_promote_directory(Ctx *ctx, const char *dir);
+Status node_promote_directory(Ctx *ctx, const char *dir, bool is_forced);
 
 #endif

@@ -142,6 +142,24 @@ def test_a_stale_flag_does_not_demote(site):
 
 
 @case
+def test_a_stale_flag_does_not_undo_an_offline_promotion(site):
+    old = site.start("a")
+    site.start("b", "--standby-of", url(old)).stop()
+    site.run("promote", "--data", site.data("b"))
+    site.refuse_start("b", "--standby-of", url(old), fails="has been promoted")
+    site.run("attach", "--data", site.data("b"))
+    old.stop()
+    site.refuse_start("b", "--standby-of", url(old), fails="has been promoted")
+    new = site.start("b")
+    sql(new, "create table t as select 1")
+    heir = site.start("c", "--standby-of", url(new))
+    wait_for(lambda: sql(heir, "select from dbaspot.standby where state = 'streaming'"), "streaming")
+    new.stop()
+    site.run("promote", url(heir))
+    sql(site.start("b", "--standby-of", url(heir)), "table t")
+
+
+@case
 def test_a_standby_without_its_flag_is_a_problem(site):
     primary = site.start("a")
     site.start("b", "--standby-of", url(primary)).stop()

@@ -143,6 +143,40 @@ def test_a_standby_from_before_the_shards_takes_over(program):
         await_equal(standby, cascade)
 
 
+def test_a_promotion_that_may_lose_commits_must_be_forced(program):
+    with ShardedCluster(program, flags=STEADY) as cluster:
+        leader = cluster.leader()
+        early = follow(cluster, leader)
+        leader.rows("CREATE TABLE home (n int); CREATE TABLE lone (k int) WITH (shards = 3, replicas = 1)")
+        cluster.await_shards()
+        late = follow(cluster, leader)
+        for standby in (early, late):
+            await_equal(leader, standby)
+
+        def is_refused(*target):
+            result = cluster.run("promote", *target)
+            expect(result.returncode == 1 and "loses all commits after" in result.stderr, f"{target}: {result}")
+
+        holders = leader.rows("SELECT leader FROM dbaspot.shards")
+        next(node for node in cluster.nodes if node is not leader and [node.id()] in holders).kill()
+        leader.rows("INSERT INTO home VALUES (1)")
+        is_refused(early.url)
+        for node in cluster.nodes:
+            node.kill()
+        is_refused(early.url)
+        late.stop()
+        is_refused("--data", late.data)
+        is_refused(late.launch().ready().url)
+        late.stop()
+        expect_equal(cluster.run("promote", "--data", late.data, "--force").returncode, 0)
+        expect_equal(cluster.run("promote", early.url, "--force").returncode, 0)
+        expect_equal(early.rows("INSERT INTO lone VALUES (1); SELECT count(*) FROM home"), [["0"]])
+
+        heir = follow(cluster, early)  # its primary is a single server
+        early.stop()
+        expect_equal(cluster.run("promote", heir.url).returncode, 0)
+
+
 def test_a_standby_takes_over_at_each_step_of_a_move(program):
     """The rows are then in two places, and must come out once."""
     for step in MOVE_STEPS:

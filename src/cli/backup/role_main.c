@@ -11,11 +11,11 @@
 
 static const char promote_usage[] =
     "Usage: dbaspot promote URL [--force]\n"
-    "       dbaspot promote --data DIR\n\n"
+    "       dbaspot promote --data DIR [--force]\n\n"
     "Makes the standby at URL a primary, as SELECT pg_promote() does. Needs a superuser.\n"
-    "It is refused while the old primary runs.\n\n"
-    "  --force     Promote it all the same. Both servers then accept writes, and this one is a\n"
-    "              detached copy until \"dbaspot attach\".\n"
+    "It is refused while the old primary runs, and for the standby of a cluster with shards.\n\n"
+    "  --force     Promote it all the same, and lose the commits that it cannot fetch. If the old\n"
+    "              primary runs, this server is a detached copy until \"dbaspot attach\".\n"
     "  --data DIR  Promote a stopped standby, which also makes it a detached copy.\n";
 
 static const char attach_usage[] =
@@ -41,7 +41,7 @@ static Status promote(Ctx *ctx, BackupCommand *command)
 
     TRY(check_target(ctx, command));
     if (command->dir)
-        TRY(node_promote_directory(ctx, command->dir));
+        TRY(node_promote_directory(ctx, command->dir, command->is_forced));
     else
         TRY(upstream_call(ctx, command->url,
                           command->is_forced ? "dbaspot_force_promote" : "pg_promote",

@@ -112,14 +112,15 @@ Status admin_write_slots(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
 
 /* --- functions ------------------------------------------------------------------------------ */
 
-/* Two primaries would both accept writes. */
-static Status check_primary(Session *session, FuncCall *call)
+/* It must lose no commits unawares, and two primaries would both accept writes. */
+static Status check_promotion(Session *session, FuncCall *call)
 {
     ReplicationMonitor *monitor = session_node(session)->replication;
     bool is_forced = call->func->variant;
+    Status st = is_forced ? OK : monitor->check_commits(call->ctx, monitor->server);
 
-    if (!monitor->is_primary_up(monitor->primary_arg))
-        return OK;
+    if (st != OK || !monitor->is_primary_up(monitor->server))
+        return st;
     if (!is_forced) {
         error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "the primary is still running");
         error_hint(call->ctx, "Stop it first. With \"dbaspot promote --force\" or "
@@ -140,7 +141,7 @@ Status admin_promote(Session *session, FuncCall *call, const Datum *arg UNUSED, 
     if (!node->replication->is_standby)
         return error_raise(call->ctx, E_NOT_IN_PREREQUISITE_STATE, "this server is not a standby");
     exec_pool_wait_begin(node->pool);
-    Status st = check_primary(session, call);
+    Status st = check_promotion(session, call);
     if (st == OK)
         node->replication->wants_promotion = true;
     while (st == OK && node->replication->is_standby && clock_mono_ns() < deadline_ns)

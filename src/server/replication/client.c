@@ -33,12 +33,15 @@ static Status fail_result(Ctx *ctx, const PGconn *conn, const PGresult *result)
 {
     Str sqlstate = str_from(PQresultErrorField(result, PG_DIAG_SQLSTATE));
     const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+    const char *detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
     const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
 
     for (int status = OK + 1; message && status < STATUS_COUNT; status++) {
         if (!str_is(sqlstate, error_sqlstate((Status)status)))
             continue;
         error_raise(ctx, (Status)status, "%s", message);
+        if (detail)
+            error_detail(ctx, "%s", detail);
         if (hint)
             error_hint(ctx, "%s", hint);
         return (Status)status;

@@ -5,6 +5,7 @@
 // See standby.h.
 #include "server/replication/standby.h"
 
+#include "backup/commit_time.h"
 #include "backup/staging.h"
 #include "base/crc32c.h"
 #include "node/node.h"
@@ -76,6 +77,21 @@ static bool is_primary_up(void *server)
     return is_up;
 }
 
+static Status check_commits(Ctx *ctx, void *server)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "role");
+    Node *node = ((Server *)server)->node;
+    CommitTime last_commit = commit_time_text(storage_installed_ts(node_storage(node)));
+    DirectoryRole role;
+
+    TRY(role_read(ctx, scope, node->dir, &role));
+    TRY(role_check_promotion(ctx, &role, last_commit.text));
+done:
+    scope_close(scope);
+    return st;
+}
+
 static bool become_standby(DirectoryRole *role, const void *arg UNUSED)
 {
     bool was_standby = role->is_standby;
@@ -89,9 +105,17 @@ static bool become_primary(DirectoryRole *role, const void *arg)
 {
     const ReplicationMonitor *monitor = arg;
 
-    role->is_standby = false;
+    role->is_standby = role->follows_shards = false;
     role->pending.attachment = monitor->promotion_detaches ? ATTACHMENT_DETACH : ATTACHMENT_KEEP;
     return true;
+}
+
+static bool note_shards(DirectoryRole *role, const void *arg)
+{
+    bool followed_shards = role->follows_shards;
+
+    role->follows_shards = *(const bool *)arg;
+    return role->follows_shards != followed_shards;
 }
 
 /* --- seeding -------------------------------------------------------------------------------- */
@@ -156,6 +180,7 @@ static Status copy_sets(Ctx *ctx, Server *server, Upstream *upstream, BackupSour
         TRY(upstream_select_part(ctx, upstream, part, &found));
     }
     TRY(checkpoint_sync_log(ctx, node_storage(node)));
+    TRY(role_change(ctx, dir, note_shards, &(bool){true}));
 done:
     scope_close(scope);
     node_close_fast(set);
@@ -252,6 +277,7 @@ static Status follow_once(Ctx *ctx, Standby *standby, bool has_sets)
     const _Atomic bool *wants_promotion = &standby->monitor->wants_promotion;
     const char *position = NULL;
     int64_t deadline_ns = 0;
+    bool is_noted = false;
     Upstream *upstream;
 
     if (has_sets)
@@ -266,6 +292,9 @@ static Status follow_once(Ctx *ctx, Standby *standby, bool has_sets)
         TRY(upstream_request(ctx, upstream, apply_message, standby, "%s %s %" PRIu64,
                              has_sets ? COMMAND_FOLLOW : COMMAND_STREAM, position,
                              standby->mark.id));
+        if (!is_noted) /* a new primary may have no sets */
+            TRY(role_change(ctx, standby->node->dir, note_shards, &has_sets));
+        is_noted = true;
     } while (!deadline_ns || (!standby->was_current && clock_mono_ns() < deadline_ns));
     TRY(upstream_request(ctx, upstream, NULL, NULL, COMMAND_RELEASE " %" PRIu64, standby->mark.id));
 done:
@@ -281,7 +310,8 @@ static Status follow(Ctx *ctx, Standby *standby)
     if (st != E_FEATURE_NOT_SUPPORTED)
         return st;
     error_clear(ctx);
-    return follow_once(ctx, standby, true);
+    st = role_change(ctx, standby->node->dir, note_shards, &(bool){true});
+    return st == OK ? follow_once(ctx, standby, true) : st;
 }
 
 static void report(Standby *standby, Ctx *ctx)
@@ -342,7 +372,14 @@ static Status admit(Ctx *ctx, Standby *standby)
     const char *position = NULL;
     bool is_own_standby = false;
     Upstream *upstream;
+    DirectoryRole role;
 
+    TRY(role_read(ctx, scope, dir, &role));
+    if (role.was_promoted) { /* it has the mark until its timeline begins */
+        st = error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "this standby has been promoted");
+        error_hint(ctx, "Leave out --standby-of. " RESEED_HINT);
+        goto done;
+    }
     TRY(copy_mark_read(ctx, dir, &standby->mark));
     TRY(read_position(ctx, standby, &position));
     st = connect_primary(ctx, scope, standby->server, NULL, &upstream);
@@ -389,7 +426,8 @@ Status standby_start(Ctx *ctx, Server *server, Standby **out)
                              0);
     replication_link_set_state(&monitor->standby, "starting", false);
     monitor->is_primary_up = is_primary_up;
-    monitor->primary_arg = server;
+    monitor->check_commits = check_commits;
+    monitor->server = server;
     monitor->is_standby = true;
     TRY(thread_start(ctx, &standby->thread, "standby", run, standby));
     *out = standby;

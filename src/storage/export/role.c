@@ -13,11 +13,16 @@
 
 #define ROLE_FORMAT 1u
 
+/* The bits of the first field. */
+enum { IS_STANDBY = 1, FOLLOWS_SHARDS = 2, WAS_PROMOTED = 4 };
+
 static void encode(StrBuf *out, const DirectoryRole *role, uint64_t stamp)
 {
     bytes_put_u8(out, ROLE_FORMAT);
     bytes_put_u64(out, stamp);
-    bytes_put_u8(out, role->is_standby);
+    bytes_put_u8(out, (uint8_t)((role->is_standby ? IS_STANDBY : 0) |
+                                (role->follows_shards ? FOLLOWS_SHARDS : 0) |
+                                (role->was_promoted ? WAS_PROMOTED : 0)));
     bytes_put_u8(out, role->is_member);
     bytes_put_u8(out, role->was_founded_empty);
     bytes_put_str(out, role->archive);
@@ -37,7 +42,10 @@ static bool decode(Scope *scope, Str bytes, DirectoryRole *out, uint64_t *stamp)
     uint8_t format = bytes_take_u8(&reader);
 
     *stamp = bytes_take_u64(&reader);
-    out->is_standby = bytes_take_u8(&reader) != 0;
+    uint8_t standby_bits = bytes_take_u8(&reader);
+    out->is_standby = standby_bits & IS_STANDBY;
+    out->follows_shards = standby_bits & FOLLOWS_SHARDS;
+    out->was_promoted = standby_bits & WAS_PROMOTED;
     out->is_member = bytes_take_u8(&reader) != 0;
     out->was_founded_empty = bytes_take_u8(&reader) != 0;
     out->archive = str_copy(scope, bytes_take_str(&reader));
@@ -119,4 +127,20 @@ Status role_change(Ctx *ctx, const char *dir, bool (*edit)(DirectoryRole *role, 
     mutex_unlock(&mutex);
     scope_close(scope);
     return st;
+}
+
+/* A cluster with sets cannot tell its standby that it has sent everything. The member that the
+   standby follows can also be down while the others commit. */
+Status role_check_promotion(Ctx *ctx, const DirectoryRole *role, const char *last_commit)
+{
+    if (!role->follows_shards)
+        return OK;
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE, "the standby may lack commits of its cluster");
+    error_detail(ctx,
+                 "A forced promotion loses all commits after %s that it cannot fetch any more. "
+                 "While any set is unavailable, it can fetch none, even from the other sets.",
+                 last_commit ? last_commit : "the standby's last one");
+    error_hint(ctx, "If the cluster can be brought back, let the standby catch up. Then use "
+                    "\"dbaspot promote --force\" or dbaspot_force_promote().");
+    return E_NOT_IN_PREREQUISITE_STATE;
 }

@@ -13,6 +13,8 @@
 
 typedef struct DirectoryRole {
     bool is_standby;
+    bool follows_shards;    /* it is the standby of a cluster that has sets */
+    bool was_promoted;      /* while it was closed, and has not been opened for writing since */
     bool is_member;         /* of a cluster */
     bool was_founded_empty; /* it founded its cluster without a database */
     Str archive;            /* the location of its log archive; empty: none */
@@ -38,5 +40,8 @@ Status role_write(Ctx *ctx, const char *dir, const DirectoryRole *role);
    may be called by any thread. */
 Status role_change(Ctx *ctx, const char *dir, bool (*edit)(DirectoryRole *role, const void *arg),
                    const void *arg);
+/* Fails if a promotion must be forced because it could lose commits. `last_commit` is the time of
+   the standby's last one; NULL: it is not known. */
+Status role_check_promotion(Ctx *ctx, const DirectoryRole *role, const char *last_commit);
 
 #endif
