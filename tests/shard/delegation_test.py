@@ -8,7 +8,7 @@ import contextlib
 import itertools
 import signal
 
-from sharded import BACKGROUND, ShardedServer, begin_locally, expect, expect_equal, expect_error, wait_for, wire
+from sharded import BACKGROUND, STEADY, ShardedCluster, ShardedServer, begin_locally, expect, expect_equal, expect_error, wait_for, wire
 
 ROWS = 30
 
@@ -49,6 +49,27 @@ def test_every_node_sees_acknowledged_commits(server):
                              turn + values[other]),
                             ("SELECT sum(v) FROM seen", sum(values.values()))][turn // 6 % 3]
             expect_equal(reader.value(text), str(wanted))
+
+
+def test_a_delegation_ends_although_the_boot_clock_stands_still(server):
+    """Two of the sets do not need the paused leader, so only the end of the delegation keeps the follower from answering."""
+    with ShardedCluster(server.cluster.program, size=0, flags=STEADY) as cluster:
+        for _ in range(3):
+            cluster.new().with_own_clock().start().ready()
+        cluster.settle()
+        leader, follower, _ = cluster.roles()
+        leader.rows("CREATE TABLE t (k int PRIMARY KEY, v int) WITH (shards = 3, replicas = 1); INSERT INTO t SELECT generate_series(1, 30), 0")
+        cluster.await_shards("count(DISTINCT leader) = 3")
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(follower.connect()) for _ in range(8)]
+            for client in clients:
+                begin_locally(follower, client, "t")
+                client.rows("COMMIT; SET statement_timeout = 500")
+            follower.freeze_boot_clock()
+            leader.pause()
+            follower.shift_clock(60)
+            reads = [BACKGROUND.submit(client.run, f"SELECT v FROM t WHERE k = {key}") for key, client in enumerate(clients, 1)]
+            expect_equal(sum(wire.error_of(read.result()) is None for read in reads), 0)
 
 
 def test_definitions_and_reference_rows_are_current(server):
