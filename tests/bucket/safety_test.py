@@ -9,7 +9,7 @@ import os
 import shutil
 import signal
 
-from stores import Workload, case, equal, error, expect, kill, sql, stored, value, wait_for, wire
+from stores import Workload, case, equal, error, expect, kill, sql, stored, url, value, wait_for, wire
 
 import nodes  # isort: skip
 
@@ -250,6 +250,22 @@ def test_the_cache_gives_way_on_a_small_disk(site):
         expect(10 << 20 < int(value(server, cached)) <= 20 << 20, value(server, cached))
         (disk / "other").write_bytes(bytes(16 << 20))
         wait_for(lambda: int(value(server, cached)) <= 12 << 20, "the cache to shrink")
+
+
+@case
+def test_retained_log_is_discarded_only_on_a_nearly_full_disk(site):
+    with small_disk(site, 150) as disk:
+        primary = wire.Server(site.program, "--log-segment-size", "1MB", directory=str(disk))
+        site.servers.append(primary)
+        site.start("standby", "--standby-of", url(primary)).stop()
+        slots = "select count(*) from dbaspot.replication_slots"
+        insert = "insert into t select repeat(md5(g::text), 30) from generate_series(1, 1000) g"
+        sql(primary, "create table t (v text)", *[insert] * 30, "checkpoint")
+        equal(value(primary, slots), "1")
+        with (disk / "other").open("wb") as other:
+            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - (16 << 20))
+        sql(primary, insert, "checkpoint")
+        equal(value(primary, slots), "0")
 
 
 @case
