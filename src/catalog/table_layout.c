@@ -5,6 +5,9 @@
 #include "catalog/table_layout.h"
 #include "catalog/fill_time.h"
 #include "catalog/row_stamp.h"
+#include "catalog/types/index_method.h"
+#include "storage/format.h"
+#include "storage/ros/entries.h"
 #include "storage/sharded/shard_key.h"
 
 #define GROUP_ROWS_MAX 1048576u
@@ -166,5 +169,26 @@ StorageTable table_in_columns(Scope *scope, const Table *table)
                         .group_rows = layout.group_rows,
                         .compression = layout.compression};
     out.bloom = bloom_columns(scope, layout.bloom, &out.bloom_count);
+    return out;
+}
+
+static_assert(ENTRIES_COLUMN_ID != ROW_STAMP_COLUMN_ID, "a table is not taken for an index");
+
+bool index_has_files(const Index *index)
+{
+    return index_is_inverted(index) && !index->exclusion && !index_methods[index->method].nearest;
+}
+
+StorageTable index_in_columns(Scope *scope, const Storage *storage, const Table *table,
+                              const Index *index)
+{
+    TableLayout layout = table_layout(table->options);
+    StorageTable out = entries_in_columns(scope, index->relation_id);
+
+    ASSERT(index_has_files(index));
+    out.rows_only = layout.tier == TABLE_TIER_ROWS || !storage_has_current_format(storage);
+    out.always = layout.tier == TABLE_TIER_COLUMNS;
+    out.group_rows = layout.group_rows;
+    out.compression = layout.compression;
     return out;
 }

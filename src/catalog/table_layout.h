@@ -37,6 +37,12 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value);
 TableLayout table_layout(Str options);
 /* What storage needs to lay the table's rows out in columns; `scope` has what the table has not. */
 StorageTable table_in_columns(Scope *scope, const Table *table);
+/* Whether the index's entries may lie in files: those of an inverted index that no constraint
+   probes. */
+bool index_has_files(const Index *index);
+/* As table_in_columns, for such an index of the table. */
+StorageTable index_in_columns(Scope *scope, const Storage *storage, const Table *table,
+                              const Index *index);
 /* The next id of `bloom`; false at its end. */
 bool table_layout_next_id(Str *ids, uint32_t *out);
 

@@ -13,6 +13,7 @@
 #include "os/incident.h"
 #include "session/node_state.h"
 #include "storage/export/retention.h"
+#include "storage/format.h"
 #include "storage/replica/replica.h"
 
 /* A follower that nobody waits for applies in batches this far apart. */
@@ -314,6 +315,13 @@ static BucketMember describe_member(const Engine *engine)
     return member;
 }
 
+static Status follow_protocol(Ctx *ctx, const Cluster *cluster, Node *node)
+{
+    if (cluster_protocol(cluster) < PROTOCOL_DIRECTORY_FORMAT_6)
+        return OK;
+    return storage_raise_format(ctx, node_storage(node));
+}
+
 /* A rebase or a copy takes the database back in time, so it catches up before anybody reads it:
    barriers have passed for what it had applied. *index is what it has applied in the end. */
 static Status open_node(Ctx *ctx, Engine *engine, uint64_t commit_index, bool has_copy, Node **out,
@@ -331,6 +339,7 @@ static Status open_node(Ctx *ctx, Engine *engine, uint64_t commit_index, bool ha
     if (st != OK || !*out)
         return st;
     Storage *storage = node_storage(*out);
+    TRY(follow_protocol(ctx, cluster, *out));
     if (cluster->home)
         storage_sync_every(storage, SET_SYNC_NS);
     *index = raftlog_restart_point(cluster->log, storage_installed_ts(storage), commit_index).index;
@@ -500,6 +509,8 @@ static Status upkeep_locked(Ctx *ctx, Engine *engine)
         engine->synced_ts =
             MIN(storage_synced_ts(node_storage(engine->node)), rebase_log_needed_ts(engine->node));
     Status st = raftlog_trim(ctx, engine->cluster->log);
+    if (st == OK && engine->node)
+        st = follow_protocol(ctx, engine->cluster, engine->node);
     if (st == OK && engine->node)
         st = rebase_upkeep(ctx, &engine->rebase, engine->node);
     if (st == OK && engine->node)

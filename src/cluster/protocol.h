@@ -9,7 +9,11 @@
 
 #include "base/str.h"
 
-typedef enum Protocol { PROTOCOL_RELEASE_0_2 = 18, PROTOCOLS_END } Protocol;
+typedef enum Protocol {
+    PROTOCOL_RELEASE_0_2 = 18,
+    PROTOCOL_DIRECTORY_FORMAT_6, /* storage/format.h */
+    PROTOCOLS_END
+} Protocol;
 
 /* A release must keep the newest version of the release before it. */
 #define PROTOCOL_OLDEST PROTOCOL_RELEASE_0_2

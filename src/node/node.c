@@ -31,6 +31,7 @@
 #include "sql/sql.h"
 #include "storage/export/retention.h"
 #include "storage/export/timeline.h"
+#include "storage/format.h"
 #include "storage/remote_files.h"
 #include "storage/replica/replica.h"
 #include "txn/prepared.h"
@@ -45,6 +46,7 @@ static Timestamp horizon(void *arg)
 typedef struct TableSearch {
     RelationId relation;
     const Table *found;
+    const Index *index; /* of that table, if the relation is not its own */
 } TableSearch;
 
 static bool is_other_table(void *arg, const Object *object)
@@ -54,10 +56,18 @@ static bool is_other_table(void *arg, const Object *object)
 
     if (table->relation_id == search->relation)
         search->found = table;
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        const Index *index = table->indexes[i];
+
+        if (index->relation_id == search->relation && index_has_files(index)) {
+            search->found = table;
+            search->index = index;
+        }
+    }
     return search->found == NULL;
 }
 
-/* What storage needs to lay a table's rows out in columns. */
+/* What storage needs to lay a table's rows or an index's entries out in columns. */
 static bool describe(void *arg, Scope *scope, RelationId relation, StorageTable *out)
 {
     Node *node = arg;
@@ -71,7 +81,10 @@ static bool describe(void *arg, Scope *scope, RelationId relation, StorageTable 
     rwlock_unlock(&node->catalogs_lock);
     if (search.found == NULL)
         return is_open && piece_describe(node->storage, scope, relation, out);
-    *out = table_in_columns(scope, search.found);
+    if (search.index)
+        *out = index_in_columns(scope, node->storage, search.found, search.index);
+    else
+        *out = table_in_columns(scope, search.found);
     return true;
 }
 
@@ -130,6 +143,8 @@ static Status open_storage(Ctx *ctx, Node *node, const NodeOptions *options)
             (uint64_t)settings_int(node->settings, SETTING_OBJECT_STORE_CACHE_SIZE) / 2;
     storage.replica |= node->bucket && bucket_is_alone(node->bucket);
     TRY(storage_open(ctx, &storage, &node->storage));
+    if (options->served || options->embedded) /* a cluster does it when its upgrade is finalized */
+        TRY(storage_raise_format(ctx, node->storage));
     if (node->bucket)
         TRY(bucket_use_storage(ctx, node->bucket, node->storage));
     else /* left by a move to an object store that did not finish */

@@ -13,6 +13,7 @@
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
 #include "catalog/system_views.h"
+#include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
 #include "commands/options.h"
 #include "commands/table/vector_index.h"
@@ -398,7 +399,8 @@ done:
     return st;
 }
 
-/* What is new in the table goes to the column store, and its files get their vector indexes. */
+/* What is new in the table and its inverted indexes goes to the column store, and its files get
+   their vector indexes. */
 static Status settle(Session *session, Scope *scope, Oid oid)
 {
     const Table *table = (const Table *)catalog_by_oid(session->catalog, oid);
@@ -409,8 +411,14 @@ static Status settle(Session *session, Scope *scope, Oid oid)
             &session->ctx, session->txn,
             &(ShardCommand){.kind = SHARD_SETTLE, .relation = table->relation_id});
     Status st = storage_settle(&session->ctx, env.storage, table->relation_id);
-    for (uint32_t i = 0; st == OK && i < table->indexes_count; i++)
-        st = vector_index_build(&session->ctx, scope, &env, table, table->indexes[i]);
+    for (uint32_t i = 0; st == OK && i < table->indexes_count; i++) {
+        const Index *index = table->indexes[i];
+
+        if (index_has_files(index))
+            st = storage_settle(&session->ctx, env.storage, index->relation_id);
+        else
+            st = vector_index_build(&session->ctx, scope, &env, table, index);
+    }
     return st;
 }
 

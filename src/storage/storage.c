@@ -4,6 +4,7 @@
 // storage_*.c have the commit, the view, flushing, merging, recovery and drops. On disk a data
 // directory has log/ (the write-ahead log), wos/ (tier 3), ros/ (tier 5), tmp/, a lock file and, if
 // it is encrypted, its wrapped key. Any thread.
+#include "storage/format.h"
 #include "storage/storage_core.h"
 
 #include "base/memory.h"
@@ -166,14 +167,20 @@ static bool collector_dropped(void *arg, RelationId relation)
     return storage_is_dropped(arg, relation);
 }
 
-/* A directory of another format is left alone, a new one is marked. Format 1 had no tier 5, format
-   2 no loads, format 3 no logged drops, format 4 no stamps in rows: they become one of today's,
-   which a program from then must not open. */
+static Status mark_format(Ctx *ctx, Storage *storage, uint32_t version)
+{
+    WosMeta mark = {META_FORMAT, {(const char *)&version, sizeof version}, false};
+
+    return storage->options.read_only ? OK : wos_meta_write(ctx, storage->wos, &mark, 1);
+}
+
+/* A directory of a newer format is left alone, a new one is marked. Format 1 had no tier 5, format
+   2 no loads, format 3 no logged drops, format 4 no stamps in rows: a program from then must not
+   open them again. Format 5 has no index files and no pending deletions; see format.h. */
 static Status check_format(Ctx *ctx, Scope *scope, Storage *storage)
 {
     Status st = OK;
-    uint32_t version = FORMAT_VERSION, today = FORMAT_VERSION;
-    WosMeta mark = {META_FORMAT, {(const char *)&today, sizeof today}, false};
+    uint32_t version = FORMAT_VERSION;
     Str bytes;
     bool found;
 
@@ -185,10 +192,27 @@ static Status check_format(Ctx *ctx, Scope *scope, Storage *storage)
              "data directory \"%s\" has format %u, this program knows %u", storage->dir, version,
              FORMAT_VERSION);
     storage->had_older_format = version < FORMAT_VERSION;
-    if ((!found || version < FORMAT_VERSION) && !storage->options.read_only)
-        TRY(wos_meta_write(ctx, storage->wos, &mark, 1));
+    if (!found || version < FORMAT_OF_LAST_RELEASE)
+        TRY(mark_format(ctx, storage, FORMAT_OF_LAST_RELEASE));
+    storage->is_format_marked = found && version == FORMAT_VERSION;
 done:
     return st;
+}
+
+Status storage_raise_format(Ctx *ctx, Storage *storage)
+{
+    Status st = OK;
+
+    if (storage->wos && !storage->is_format_marked && !storage_has_current_format(storage))
+        TRY(mark_format(ctx, storage, FORMAT_VERSION));
+    atomic_store(&storage->has_current_format, true);
+done:
+    return st;
+}
+
+bool storage_has_current_format(const Storage *storage)
+{
+    return atomic_load(&storage->has_current_format);
 }
 
 bool storage_had_older_format(const Storage *storage)

@@ -25,7 +25,8 @@
 #include "storage/write/change_times.h"
 
 #define LAYERS_MAX               128u
-#define FORMAT_VERSION           5u
+#define FORMAT_VERSION           6u
+#define FORMAT_OF_LAST_RELEASE   5u
 #define VIEWS_MAX                4096u
 #define VIEW_PINS_BITS           52
 #define META_FLUSHED             STR("flushed")
@@ -69,6 +70,8 @@ typedef struct OpenBatch {
 struct Storage {
     StorageOptions options;
     bool had_older_format;
+    bool is_format_marked; /* as the current one, when it was opened */
+    _Atomic bool has_current_format;
     char *dir;               /* NULL: memory only */
     Files *raw_files;        /* where everything lies; the log seals its records itself */
     Files *files;            /* the same, or sealed ones over them */

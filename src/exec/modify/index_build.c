@@ -2,65 +2,51 @@
 //
 // Filling a new index from the rows of its table: its entries are sorted and then written, which
 // touches each piece of memory once. A unique index finds a duplicate when it meets its neighbour;
-// the table is read again for the message. Or checking that an old one has an entry for each row
-// and no other. One thread, under a table lock that keeps writers out or as a round of a backfill.
+// the table is read again for the message. A large inverted index is loaded into files instead. Or
+// checking that an old index has an entry for each row and no other. Under a table lock that keeps
+// writers out, or as a round of a backfill.
+#include "base/scratch.h"
 #include "catalog/acl.h"
+#include "catalog/table_layout.h"
+#include "exec/fast_paths.h"
 #include "exec/index/exclusion.h"
-#include "exec/insert.h"
+#include "exec/index/inverted_sort.h"
 #include "exec/modify/backfill.h"
-#include "exec/modify/row_writer.h"
 #include "exec/sorter.h"
 #include "storage/table/table_each.h"
+#include "storage/write/load.h"
 #include "storage/write/pressure.h"
 #include "txn/quota.h"
 #include "txn/remote.h"
 
+/* Fewer entries are not worth a file. */
+#define LOAD_ENTRIES_MIN 32768
+
 typedef struct Build {
     const IndexBuild *spec;
-    RowWriter writer;
-    IndexWriter index;
-    uint32_t columns_count;
-    uint32_t *columns; /* that the entries need */
-    Vector *row;       /* all columns of the table, the others unset */
-    ByteList row_keys;
+    IndexRows rows;
     Sorter *sorter; /* of entries: key and value */
     StrView *keys, *values;
+    EntryBatch written;
+    InvertedSort *inverted; /* instead of the sorter */
     Str duplicate;          /* the row of a second entry with one key */
     uint64_t entries_count; /* of those that were looked for */
 } Build;
 
 enum { ENTRY_KEY, ENTRY_VALUE, ENTRY_COLUMNS };
 
-/* The columns to be read: the indexed ones, or all if there are expressions over them. */
-static void choose_columns(Build *build, Scope *scope)
-{
-    const Table *table = build->spec->table;
-    bool all = build->index.predicate != NULL;
-
-    build->columns = scope_new_array(scope, uint32_t, table->columns_count + 1);
-    for (uint32_t i = 0; i < build->spec->index->columns_count; i++)
-        all |= build->index.column_at[i] == UINT32_MAX;
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        bool used = all;
-        for (uint32_t k = 0; k < build->spec->index->columns_count; k++)
-            used |= build->index.column_at[k] == i;
-        if (used)
-            build->columns[build->columns_count++] = i;
-    }
-}
-
 /* "… index "name"", with the row's key as detail. */
 static Status fail_at(Build *build, uint32_t row, Status status, const char *what,
                       const char *detail)
 {
-    RowWriter *writer = &build->writer;
+    RowWriter *writer = &build->rows.writer;
     const Index *index = build->spec->index;
     const char *name = str_to_c(writer->worker->batch, index->object.name);
     StrBuf text;
 
     Status st = error_raise(writer->worker->ctx, status, "%s \"%s\"", what, name);
     strbuf_init(&text);
-    index_key_text(writer, index, build->index.values, row, &text);
+    index_key_text(writer, index, build->rows.index.values, row, &text);
     if (acl_session_may_read(writer->worker->query->env->catalog, &writer->table->object))
         error_detail(writer->worker->ctx, "Key %s %s.", strbuf_c(&text), detail);
     row_writer_error_object(writer, NULL, name);
@@ -71,27 +57,15 @@ static Status fail_at(Build *build, uint32_t row, Status status, const char *wha
 /* The entries of a scanned batch. */
 static Status make_entries(Build *build, const Batch *scanned)
 {
-    Status st = OK;
-    RowWriter *writer = &build->writer;
-    const Vector *keys = &scanned->columns[build->columns_count];
-    Batch rows = {scanned->rows_count, build->spec->table->columns_count, build->row};
+    Batch rows = index_rows_take(&build->rows, scanned);
 
-    for (uint32_t i = 0; i < build->columns_count; i++)
-        build->row[build->columns[i]] = scanned->columns[i];
-    byte_list_clear(&build->row_keys, writer->worker->scope, rows.rows_count);
-    for (uint32_t row = 0; row < rows.rows_count; row++) {
-        strbuf_append_str(&build->row_keys.bytes, strview_str(&vector_at(keys, StrView, row)));
-        build->row_keys.ends[row] = build->row_keys.bytes.len;
-    }
-    TRY(index_entries(writer, &build->index, &rows, &build->row_keys));
-done:
-    return st;
+    return index_entries(&build->rows.writer, &build->rows.index, &rows, &build->rows.keys);
 }
 
 static Status sort_entries(Build *build, uint32_t count)
 {
     Status st = OK;
-    Worker *worker = build->writer.worker;
+    Worker *worker = build->rows.writer.worker;
     Vector columns[ENTRY_COLUMNS];
     const Vector *sorted_by[] = {&columns[ENTRY_KEY]};
     Batch entries = {count, ENTRY_COLUMNS, columns};
@@ -108,18 +82,19 @@ done:
     return st;
 }
 
-static Status sort_batch(Build *build, const Batch *scanned)
+static Status sort_batch(void *arg, const Batch *scanned)
 {
     Status st = OK;
-    const Worker *worker = build->writer.worker;
+    Build *build = arg;
+    const Worker *worker = build->rows.writer.worker;
     uint32_t count = 0;
     Str key, value;
 
     TRY(make_entries(build, scanned));
     for (uint32_t row = 0; row < scanned->rows_count; row++) {
-        for (Str rest = byte_list_at(&build->index.keys, row);
-             build->index.present[row] && rest.len; count %= BATCH_ROWS_MAX) {
-            index_next_entry(build->spec->index, &rest, byte_list_at(&build->row_keys, row), &key,
+        for (Str rest = byte_list_at(&build->rows.index.keys, row);
+             build->rows.index.present[row] && rest.len; count %= BATCH_ROWS_MAX) {
+            index_next_entry(build->spec->index, &rest, byte_list_at(&build->rows.keys, row), &key,
                              &value);
             TRY(quota_charge(worker->ctx, worker->query->env->quota,
                              (int64_t)(key.len + value.len)));
@@ -135,67 +110,41 @@ done:
 }
 
 /* Of an exclusion constraint or a deferrable key, once all entries are written. */
-static Status check_claims(Build *build, const Batch *scanned)
+static Status check_claims(void *arg, const Batch *scanned)
 {
     Status st = OK;
-    Worker *worker = build->writer.worker;
+    Build *build = arg;
+    Worker *worker = build->rows.writer.worker;
 
     TRY(make_entries(build, scanned));
-    strbuf_clear(&build->index.claims);
+    strbuf_clear(&build->rows.index.claims);
     for (uint32_t row = 0; row < scanned->rows_count; row++) {
-        if (build->index.present[row])
-            TRY(exclusion_note(&build->writer, &build->index, byte_list_at(&build->row_keys, row),
-                               row));
+        if (build->rows.index.present[row])
+            TRY(exclusion_note(&build->rows.writer, &build->rows.index,
+                               byte_list_at(&build->rows.keys, row), row));
     }
     TRY(exclusion_check(worker->ctx, worker->scope, worker->query->env, build->spec->index,
-                        strbuf_str(&build->index.claims), true));
+                        strbuf_str(&build->rows.index.claims), true));
 done:
     return st;
 }
 
 // --- writing ------------------------------------------------------------------------------------
 
-typedef Status (*BuildBatch)(Build *build, const Batch *scanned);
-
-static ScanSpec scan_spec(const Build *build)
+static Status scan_table(Build *build, IndexRowsEach each)
 {
-    return (ScanSpec){.relation = &build->spec->table->relation,
-                      .columns = build->columns,
-                      .columns_count = build->columns_count,
-                      .with_key = true};
-}
-
-static Status scan_table(Build *build, BuildBatch each)
-{
-    Status st = OK;
-    Worker *worker = build->writer.worker;
-    Scope *scope = scope_open(worker->scope, "index scan");
-    ScanSpec spec = scan_spec(build);
-    TableScan *scan;
-    Batch batch;
-
-    TRY(table_scan_open(worker->ctx, scope, worker->query->env->snapshot, &spec, &scan));
-    for (;;) {
-        TRY(ctx_check_cancel(worker->ctx));
-        TRY(table_scan_next(worker->ctx, scan, &batch));
-        if (batch.rows_count == 0)
-            break;
-        TRY(each(build, &batch));
-        scope_reset(worker->batch);
-    }
-done:
-    scope_close(scope);
-    return st;
+    return index_rows_scan(&build->rows, (KeyRange){0}, each, build);
 }
 
 /* Raises the error if the duplicate's row is in the batch. */
-static Status blame_batch(Build *build, const Batch *scanned)
+static Status blame_batch(void *arg, const Batch *scanned)
 {
     Status st = OK;
+    Build *build = arg;
 
     TRY(make_entries(build, scanned));
     for (uint32_t row = 0; row < scanned->rows_count; row++) {
-        if (str_equal(byte_list_at(&build->row_keys, row), build->duplicate))
+        if (str_equal(byte_list_at(&build->rows.keys, row), build->duplicate))
             TRY(fail_at(build, row, E_UNIQUE_VIOLATION, "could not create unique index",
                         "is duplicated"));
     }
@@ -205,29 +154,23 @@ done:
 
 typedef struct Entries {
     Build *build;
-    const Tuple *tuples;
-    uint64_t count;
+    EntryBatch batch;
 } Entries;
 
 static Status put_entries(void *arg)
 {
-    const Entries *entries = arg;
-    Build *build = entries->build;
-    const Tuple *tuples = entries->tuples;
-    uint64_t count = entries->count;
     Status st = OK;
-    const TupleField *fields = build->sorter->layout.fields;
+    Build *build = ((Entries *)arg)->build;
+    const EntryBatch *batch = &((Entries *)arg)->batch;
     bool exists;
 
-    TRY(ctx_check_cancel(build->writer.worker->ctx));
-    for (uint64_t i = 0; i < count; i++) {
-        const StrView *key = (const StrView *)(tuples[i] + fields[ENTRY_KEY].offset);
-        const StrView *value = (const StrView *)(tuples[i] + fields[ENTRY_VALUE].offset);
-        TRY(index_put(&build->writer, &build->index, strview_str(key), strview_str(value),
+    TRY(ctx_check_cancel(build->rows.writer.worker->ctx));
+    for (uint32_t i = 0; i < batch->count; i++) {
+        TRY(index_put(&build->rows.writer, &build->rows.index, batch->keys[i], batch->values[i],
                       &exists));
         if (!exists)
             continue;
-        build->duplicate = strview_str(value);
+        build->duplicate = batch->values[i];
         TRY(scan_table(build, blame_batch));
         ASSERT(false && "the duplicate's row is there");
     }
@@ -239,33 +182,48 @@ static Status put_batched(void *arg)
 {
     const Build *build = ((Entries *)arg)->build;
 
-    if (txn_wants_batch(build->writer.txn, build->spec->index->relation_id))
-        return txn_run_batched(build->writer.worker->ctx, build->writer.txn, put_entries, arg);
+    if (txn_wants_batch(build->rows.writer.txn, build->spec->index->relation_id))
+        return txn_run_batched(build->rows.writer.worker->ctx, build->rows.writer.txn, put_entries,
+                               arg);
     return put_entries(arg);
 }
 
-static Status write_entries(Build *build, const Tuple *tuples, uint64_t count)
+static Status write_entries(Build *build, const EntryBatch *batch)
 {
-    Entries entries = {build, tuples, count};
+    Entries entries = {build, *batch};
 
     if (build->spec->backfill == NULL)
         return put_batched(&entries);
-    Worker *worker = build->writer.worker;
+    Worker *worker = build->rows.writer.worker;
     Status st = storage_yield_to_flush(worker->ctx, worker->query->env->snapshot->view);
     uint32_t most = backfill_commit_rows(build->spec->index->relation_id);
 
-    for (uint64_t first = 0; st == OK && first < count; first += most) {
-        entries = (Entries){build, tuples + first, MIN(most, count - first)};
-        st = backfill_write(worker->ctx, build->spec->backfill->txns, &build->writer.txn,
+    for (uint32_t first = 0; st == OK && first < batch->count; first += most) {
+        entries.batch = (EntryBatch){batch->keys + first, batch->values + first,
+                                     MIN(most, batch->count - first)};
+        st = backfill_write(worker->ctx, build->spec->backfill->txns, &build->rows.writer.txn,
                             put_batched, &entries);
     }
     return st;
 }
 
+static Status write_tuples(Build *build, const Tuple *tuples, uint32_t count)
+{
+    const TupleField *fields = build->sorter->layout.fields;
+    EntryBatch *batch = &build->written;
+
+    batch->count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        batch->keys[i] = strview_str((const StrView *)(tuples[i] + fields[ENTRY_KEY].offset));
+        batch->values[i] = strview_str((const StrView *)(tuples[i] + fields[ENTRY_VALUE].offset));
+    }
+    return write_entries(build, batch);
+}
+
 static Status write_sorted(Build *build)
 {
     Status st = OK;
-    Worker *worker = build->writer.worker;
+    Worker *worker = build->rows.writer.worker;
     Sorter *sorter = build->sorter;
     Tuple tuples[BATCH_ROWS_MAX];
     uint32_t count = 0;
@@ -277,7 +235,7 @@ static Status write_sorted(Build *build)
             tuples[count++] = sorter->entries[i].tuple;
             if (count < BATCH_ROWS_MAX && i + 1 < sorter->count)
                 continue;
-            TRY(write_entries(build, tuples, count));
+            TRY(write_tuples(build, tuples, count));
             count = 0;
         }
         goto done;
@@ -287,11 +245,112 @@ static Status write_sorted(Build *build)
                        sorter->runs.count, &merge));
     do {
         TRY(run_merge_next(worker->ctx, merge, tuples, BATCH_ROWS_MAX, &count));
-        TRY(write_entries(build, tuples, count));
+        TRY(write_tuples(build, tuples, count));
     } while (count);
 done:
     return st;
 }
+
+static Status build_by_sorting(Build *build)
+{
+    static const KeyColumn by_key = {.type = {.oid = OID_BYTEA, .typmod = -1}};
+    static const SqlType types[ENTRY_COLUMNS] = {{OID_BYTEA, -1}, {OID_BYTEA, -1}};
+    Status st = OK;
+    Scope *scope = build->rows.writer.worker->scope;
+
+    build->keys = scope_new_array(scope, StrView, BATCH_ROWS_MAX);
+    build->values = scope_new_array(scope, StrView, BATCH_ROWS_MAX);
+    build->written.keys = scope_new_scratch(scope, Str, BATCH_ROWS_MAX);
+    build->written.values = scope_new_scratch(scope, Str, BATCH_ROWS_MAX);
+    build->sorter = sorter_new(scope, &(SorterSpec){.types = types,
+                                                    .columns_count = ENTRY_COLUMNS,
+                                                    .keys = &by_key,
+                                                    .keys_count = 1});
+    TRY(scan_table(build, sort_batch));
+    TRY(write_sorted(build));
+    if (index_is_checked_later(build->spec->index) && !build->spec->backfill)
+        TRY(scan_table(build, check_claims));
+done:
+    return st;
+}
+
+// --- inverted indexes ---------------------------------------------------------------------------
+
+static Status next_inverted(Build *build)
+{
+    Status st = OK;
+    Worker *worker = build->rows.writer.worker;
+    size_t bytes = 0;
+
+    scope_reset(worker->batch);
+    TRY(inverted_sort_next(build->inverted, &build->written));
+    for (uint32_t i = 0; worker->query->env->quota && i < build->written.count; i++)
+        bytes += build->written.keys[i].len + build->written.values[i].len;
+    TRY(quota_charge(worker->ctx, worker->query->env->quota, (int64_t)bytes));
+done:
+    return st;
+}
+
+/* Loads the entries at hand and the following ones, as far as the transaction can. */
+static Status load_inverted(void *arg)
+{
+    Status st = OK;
+    Build *build = arg;
+    Worker *worker = build->rows.writer.worker;
+    StorageTable *columns = scope_new(worker->scope, StorageTable);
+    TableLoad *load;
+    LoadFit fit;
+    Batch batch;
+
+    *columns = index_in_columns(worker->scope, catalog_storage(worker->query->env->catalog),
+                                build->spec->table, build->spec->index);
+    TRY(txn_load(worker->ctx, build->rows.writer.txn, columns, false, &load));
+    if (!load)
+        return OK;
+    while (build->written.count) {
+        TRY(entries_encode(worker->ctx, worker->batch, &build->written, &batch));
+        TRY(table_load_fits(worker->ctx, load, &batch.columns[batch.columns_count - 1],
+                            batch.rows_count, NULL, &fit));
+        if (fit != LOAD_FITS)
+            break;
+        TRY(table_load_add(worker->ctx, load, &batch));
+        TRY(next_inverted(build));
+    }
+    TRY(table_load_finish(worker->ctx, load));
+done:
+    return st;
+}
+
+static bool wants_load(const Build *build)
+{
+    bool is_columnar = table_layout(build->spec->table->options).tier == TABLE_TIER_COLUMNS;
+
+    return inverted_sort_count(build->inverted) >= (is_columnar ? 1 : LOAD_ENTRIES_MIN) &&
+           query_has_fast_paths(build->rows.writer.worker->query);
+}
+
+static Status build_inverted(Build *build)
+{
+    Status st = OK;
+    Worker *worker = build->rows.writer.worker;
+    const Backfill *backfill = build->spec->backfill;
+
+    TRY(inverted_sort_run(worker->query, build->spec, &build->inverted));
+    TRY(next_inverted(build));
+    if (wants_load(build) && backfill)
+        TRY(backfill_write(worker->ctx, backfill->txns, &build->rows.writer.txn, load_inverted,
+                           build));
+    else if (wants_load(build))
+        TRY(load_inverted(build));
+    while (build->written.count) {
+        TRY(write_entries(build, &build->written));
+        TRY(next_inverted(build));
+    }
+done:
+    return st;
+}
+
+// --- later rounds of a backfill -----------------------------------------------------------------
 
 static Status remove_changed(void *arg, const Batch *rows)
 {
@@ -300,8 +359,9 @@ static Status remove_changed(void *arg, const Batch *rows)
 
     TRY(make_entries(build, rows));
     for (uint32_t row = 0; row < rows->rows_count; row++) {
-        if (build->index.present[row])
-            TRY(index_delete(&build->writer, &build->index, byte_list_at(&build->index.keys, row)));
+        if (build->rows.index.present[row])
+            TRY(index_delete(&build->rows.writer, &build->rows.index,
+                             byte_list_at(&build->rows.index.keys, row)));
     }
 done:
     return st;
@@ -316,11 +376,11 @@ static Status add_changed(void *arg, const Batch *rows)
 
     TRY(make_entries(build, rows));
     for (uint32_t row = 0; row < rows->rows_count; row++) {
-        for (Str rest = byte_list_at(&build->index.keys, row);
-             build->index.present[row] && rest.len;) {
-            index_next_entry(build->spec->index, &rest, byte_list_at(&build->row_keys, row), &key,
+        for (Str rest = byte_list_at(&build->rows.index.keys, row);
+             build->rows.index.present[row] && rest.len;) {
+            index_next_entry(build->spec->index, &rest, byte_list_at(&build->rows.keys, row), &key,
                              &value);
-            TRY(index_put(&build->writer, &build->index, key, value, &exists));
+            TRY(index_put(&build->rows.writer, &build->rows.index, key, value, &exists));
             if (exists)
                 TRY(fail_at(build, row, E_UNIQUE_VIOLATION, "could not create unique index",
                             "is duplicated"));
@@ -343,7 +403,7 @@ typedef struct Expected {
 static Status check_expected(Build *build, Expected *expected)
 {
     Status st = OK;
-    Worker *worker = build->writer.worker;
+    Worker *worker = build->rows.writer.worker;
 
     TRY(ctx_check_cancel(worker->ctx));
     TRY(table_get_each(worker->ctx, worker->batch, worker->query->env->snapshot,
@@ -363,19 +423,20 @@ done:
     return st;
 }
 
-static Status check_batch(Build *build, const Batch *scanned)
+static Status check_batch(void *arg, const Batch *scanned)
 {
     Status st = OK;
-    Expected *expected = scope_new(build->writer.worker->batch, Expected);
+    Build *build = arg;
+    Expected *expected = scope_new(build->rows.writer.worker->batch, Expected);
 
     TRY(make_entries(build, scanned));
     for (uint32_t row = 0; row < scanned->rows_count; row++) {
-        for (Str rest = byte_list_at(&build->index.keys, row);
-             build->index.present[row] && rest.len;) {
+        for (Str rest = byte_list_at(&build->rows.index.keys, row);
+             build->rows.index.present[row] && rest.len;) {
             uint32_t at = expected->count++;
 
             expected->rows[at] = row;
-            index_next_entry(build->spec->index, &rest, byte_list_at(&build->row_keys, row),
+            index_next_entry(build->spec->index, &rest, byte_list_at(&build->rows.keys, row),
                              &expected->keys[at], &expected->values[at]);
             if (expected->count == BATCH_ROWS_MAX)
                 TRY(check_expected(build, expected));
@@ -390,14 +451,14 @@ done:
 static Status count_entries(Build *build, Scope *scope)
 {
     Status st = OK;
-    Ctx *ctx = build->writer.worker->ctx;
+    Ctx *ctx = build->rows.writer.worker->ctx;
     const Index *index = build->spec->index;
     Str *keys = scope_new_array(scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
     uint64_t found = 0;
     uint32_t count;
     RawScan *scan;
 
-    TRY(table_raw_scan_open(ctx, scope, build->writer.worker->query->env->snapshot,
+    TRY(table_raw_scan_open(ctx, scope, build->rows.writer.worker->query->env->snapshot,
                             index->relation_id, (KeyRange){0}, false, &scan));
     do {
         TRY(table_raw_scan_next(ctx, scan, keys, keys + BATCH_ROWS_MAX, BATCH_ROWS_MAX, &count));
@@ -418,8 +479,8 @@ static Status evaluate_constant_predicate(Build *build)
 
     if (build->spec->predicate == NULL || !expr_is_constant(build->spec->predicate))
         return OK;
-    return eval_run(build->writer.worker, build->index.predicate, &(Batch){.rows_count = 1},
-                    &value);
+    return eval_run(build->rows.writer.worker, build->rows.index.predicate,
+                    &(Batch){.rows_count = 1}, &value);
 }
 
 Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild *spec)
@@ -428,35 +489,18 @@ Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild 
     Scope *own = scope_open(scope, "index build");
     Query *query = query_new(ctx, own, env, NULL, NULL);
     Build *build = scope_new(own, Build);
-    IndexExprs source = {.index = spec->index, .exprs = spec->exprs, .predicate = spec->predicate};
-    static const KeyColumn by_key = {.type = {.oid = OID_BYTEA, .typmod = -1}};
-    SqlType types[ENTRY_COLUMNS] = {sql_type(OID_BYTEA), sql_type(OID_BYTEA)};
-    SorterSpec sorted = {
-        .types = types, .columns_count = ENTRY_COLUMNS, .keys = &by_key, .keys_count = 1};
 
     build->spec = spec;
-    build->writer = (RowWriter){.worker = query->caller, .table = spec->table, .txn = env->txn};
-    TRY(index_writer_init(&build->writer, &source, &build->index));
+    TRY(index_rows_init(query->caller, spec, &build->rows));
     TRY(evaluate_constant_predicate(build));
-    choose_columns(build, own);
-    build->row = scope_new_array(own, Vector, spec->table->columns_count + 1);
-    build->keys = scope_new_array(own, StrView, BATCH_ROWS_MAX);
-    build->values = scope_new_array(own, StrView, BATCH_ROWS_MAX);
-    build->sorter = sorter_new(own, &sorted);
-    strbuf_init_in(&build->row_keys.bytes, own);
     if (spec->check_only) {
         TRY(scan_table(build, check_batch));
         TRY(count_entries(build, own));
     } else if (spec->backfill && spec->backfill->since) {
-        ScanSpec scan = scan_spec(build);
-
-        TRY(backfill_round(spec->backfill, &build->writer, &scan, remove_changed, add_changed,
-                           build));
+        TRY(backfill_round(spec->backfill, &build->rows.writer, &build->rows.scan, remove_changed,
+                           add_changed, build));
     } else {
-        TRY(scan_table(build, sort_batch));
-        TRY(write_sorted(build));
-        if (index_is_checked_later(spec->index) && !spec->backfill)
-            TRY(scan_table(build, check_claims));
+        TRY(index_has_files(spec->index) ? build_inverted(build) : build_by_sorting(build));
     }
 done:
     scope_close(own);

@@ -90,8 +90,7 @@ static void append_entry(IndexWriter *writer, const ByteList *row_keys, uint32_t
         strbuf_append_str(&writer->keys.bytes, byte_list_at(row_keys, row));
 }
 
-Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
-                     const ByteList *row_keys)
+Status index_evaluate(RowWriter *writer, IndexWriter *index, const Batch *rows)
 {
     Status st = OK;
     Worker *worker = writer->worker;
@@ -103,7 +102,6 @@ Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
         index->present = scope_alloc(worker->scope, index->present_capacity * sizeof(bool));
         index->old_present = scope_alloc(worker->scope, index->present_capacity * sizeof(bool));
     }
-    byte_list_clear(&index->keys, worker->scope, count);
     index_plain_values(index, rows, index->values);
     index->kept = NULL;
     if (index->predicate)
@@ -113,8 +111,19 @@ Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
         if (index->exprs[i])
             TRY(evaluate_present(worker, index, i, rows));
     }
+done:
+    return st;
+}
+
+Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
+                     const ByteList *row_keys)
+{
+    Status st = OK;
     bool inverted = index_is_inverted(index->index);
-    for (uint32_t row = 0; row < count; row++) {
+
+    TRY(index_evaluate(writer, index, rows));
+    byte_list_clear(&index->keys, writer->worker->scope, rows->rows_count);
+    for (uint32_t row = 0; row < rows->rows_count; row++) {
         if (!inverted)
             append_entry(index, row_keys, row);
         else if (index->present[row])

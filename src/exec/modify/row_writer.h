@@ -145,6 +145,8 @@ void load_sort_close(LoadSort *sort);
 /* Keys of the batch's rows (fresh row ids without a primary key), and the encoded rows. */
 Status row_writer_encode(RowWriter *writer, const Batch *rows);
 void byte_list_clear(ByteList *list, Scope *scope, uint32_t rows);
+/* The indexed values of all rows of a batch, into values/present. */
+Status index_evaluate(RowWriter *writer, IndexWriter *index, const Batch *rows);
 /* The entries of all rows of a batch, under the row keys, into keys/present. */
 Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
                      const ByteList *row_keys);

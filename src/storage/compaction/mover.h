@@ -17,7 +17,8 @@ typedef struct MoveRest {
 typedef struct Unmoved {
     RelationId relation;
     uint64_t versions;
-    Timestamp last_ts; /* the newest of them */
+    uint64_t due_versions; /* so many are worth a move */
+    Timestamp last_ts;     /* the newest of them */
     MoveRest rest;
 } Unmoved;
 

@@ -16,6 +16,7 @@
 #include "base/array.h"
 #include "base/memory.h"
 #include "os/clock.h"
+#include "storage/ros/entries.h"
 #include "storage/ros/writer.h"
 #include "storage/table/table_int.h"
 
@@ -26,6 +27,8 @@
 #define POLL_NS          INT64_C(2000000)
 /* A segment is written again when one in so many of its rows is new. */
 #define NEW_SHARE        8
+/* The same for index entries. New ones fall into all segments, so each move rewrites the index. */
+#define ENTRIES_SHARE    2
 /* A table this many times smaller than a row group stays as rows, whatever is asked for. */
 #define SMALL_SHARE      8
 /* The same for eager moves, which rest this many times as long as they took. */
@@ -114,6 +117,47 @@ static Status look_for_news(Ctx *ctx, const Move *move, uint32_t segment, uint64
 
 /* --- writing -------------------------------------------------------------------------------- */
 
+static Status write_batch(Ctx *ctx, Move *move, RosWriter *writer, const Batch *batch)
+{
+    Status st = OK;
+
+    TRY(ros_writer_add(ctx, writer, batch));
+    atomic_fetch_add(&move->storage->mover.moved_rows, batch->rows_count);
+    if (atomic_load(&move->storage->halted))
+        FAIL(ctx, E_ADMIN_SHUTDOWN, "the database is being closed");
+done:
+    return st;
+}
+
+static bool moves_entries(const Move *move)
+{
+    return schema_is_of_entries(relation_schema(move->table.relation));
+}
+
+static Status copy_entries(Ctx *ctx, Move *move, Scope *scope, RosWriter *writer)
+{
+    Status st = OK;
+    Scope *encoded = scope_open(scope, "entries");
+    EntryBatch entries = {.keys = scope_new_array(scope, Str, BATCH_ROWS_MAX),
+                          .values = scope_new_array(scope, Str, BATCH_ROWS_MAX)};
+    RawScan *scan;
+    Batch batch;
+
+    TRY(table_raw_scan_open(ctx, scope, &move->snapshot, move->table.relation->id, move->pending,
+                            false, &scan));
+    table_raw_scan_bypass_cache(scan);
+    for (;; scope_reset(encoded)) {
+        TRY(table_raw_scan_next(ctx, scan, entries.keys, entries.values, BATCH_ROWS_MAX,
+                                &entries.count));
+        if (entries.count == 0)
+            break;
+        TRY(entries_encode(ctx, encoded, &entries, &batch));
+        TRY(write_batch(ctx, move, writer, &batch));
+    }
+done:
+    return st;
+}
+
 static Status copy_rows(Ctx *ctx, Move *move, Scope *scope, RosWriter *writer)
 {
     Status st = OK;
@@ -135,10 +179,7 @@ static Status copy_rows(Ctx *ctx, Move *move, Scope *scope, RosWriter *writer)
         TRY(table_scan_next(ctx, scan, &batch));
         if (batch.rows_count == 0)
             break;
-        TRY(ros_writer_add(ctx, writer, &batch));
-        atomic_fetch_add(&move->storage->mover.moved_rows, batch.rows_count);
-        if (atomic_load(&move->storage->halted))
-            FAIL(ctx, E_ADMIN_SHUTDOWN, "the database is being closed");
+        TRY(write_batch(ctx, move, writer, &batch));
     }
 done:
     return st;
@@ -205,7 +246,10 @@ static Status write_pending(Ctx *ctx, Move *move)
     if (!move->has_pending)
         goto done;
     TRY(ros_writer_open(ctx, move->scope, &spec, &writer));
-    TRY(copy_rows(ctx, move, scope, writer));
+    if (moves_entries(move))
+        TRY(copy_entries(ctx, move, scope, writer));
+    else
+        TRY(copy_rows(ctx, move, scope, writer));
     TRY(ros_writer_finish(ctx, writer, &files, &count));
     for (uint32_t i = 0; i < MAX(count, 1u); i++) {
         segment.file = count ? files[i] : NULL;
@@ -278,7 +322,8 @@ static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
     Segment segment = move->old->segments[at];
     const RosFile *file = segment.file;
     bool fresh = segment.since > move->snapshot.read_ts; /* a load that it does not see */
-    uint64_t enough = MAX(move->group_rows, file ? file->rows_count / NEW_SHARE : 0);
+    uint32_t share = moves_entries(move) ? ENTRIES_SHARE : NEW_SHARE;
+    uint64_t enough = MAX(move->group_rows, file ? file->rows_count / share : 0);
     News news;
 
     if (move->rewritten_rows >= move->rows_max && !move->next_segment) {
@@ -475,8 +520,20 @@ static Unmoved *find_or_add_unmoved(Mover *mover, RelationId relation)
         mover->unmoved = mem_realloc(mover->unmoved, mover->unmoved_cap * sizeof *mover->unmoved);
     }
     unmoved = &mover->unmoved[mover->unmoved_count++];
-    *unmoved = (Unmoved){.relation = relation};
+    *unmoved = (Unmoved){.relation = relation, .due_versions = UINT64_MAX};
     return unmoved;
+}
+
+/* The new versions from which a move is tried. An attempt counts the news of all segments, which an
+   index has everywhere, so it waits for a share of its size. */
+static uint64_t due_versions(Storage *storage, RelationId relation)
+{
+    Manifest *manifest = storage_manifest(storage);
+    const RosTable *table = manifest_table(manifest, relation);
+    uint64_t entries = table && ros_table_has_entries(table) ? table->rows_count : 0;
+
+    manifest_unref(manifest);
+    return MAX(entries / ENTRIES_SHARE / 2, storage->options.group_rows);
 }
 
 void storage_note_unmoved(Storage *storage, RelationId relation, uint64_t versions, Timestamp ts)
@@ -485,6 +542,7 @@ void storage_note_unmoved(Storage *storage, RelationId relation, uint64_t versio
         return;
     Unmoved *unmoved = find_or_add_unmoved(&storage->mover, relation);
     unmoved->versions += versions;
+    unmoved->due_versions = due_versions(storage, relation);
     unmoved->last_ts = MAX(unmoved->last_ts, ts);
 }
 
@@ -643,7 +701,7 @@ void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generat
             uint64_t versions = unflushed + (unmoved ? unmoved->versions : 0);
 
             uint64_t enough = storage->mover.eager == ids[j] ? (uint64_t)EAGER_ROWS_MIN
-                                                             : storage->options.group_rows;
+                                                             : due_versions(storage, ids[j]);
 
             if (ids[j] >= RELATION_ID_USER_MIN && versions >= enough &&
                 (await_horizon(storage, last_ts, deadline) || storage->mover.eager == ids[j]))
@@ -772,7 +830,7 @@ bool storage_moves_wait(const Storage *storage)
     if (files_wait(storage))
         return true;
     for (uint32_t i = 0; i < storage->mover.unmoved_count; i++) {
-        if (storage->mover.unmoved[i].versions >= storage->options.group_rows)
+        if (storage->mover.unmoved[i].versions >= storage->mover.unmoved[i].due_versions)
             return true;
     }
     return false;
@@ -791,7 +849,7 @@ bool storage_move_due(Storage *storage)
     for (uint32_t i = 0; i < mover->unmoved_count; i++) {
         const Unmoved *unmoved = &mover->unmoved[i];
 
-        if (unmoved->rest.segment || (unmoved->versions >= storage->options.group_rows &&
+        if (unmoved->rest.segment || (unmoved->versions >= unmoved->due_versions &&
                                       storage_horizon(storage) >= unmoved->last_ts)) {
             try_move(storage, unmoved->relation, 0);
             return true;

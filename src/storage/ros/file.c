@@ -10,6 +10,7 @@
 #include "os/file_wait.h"
 #include "os/host.h"
 #include "storage/ann/ann_int.h"
+#include "storage/ros/entries.h"
 #include "storage/rowfile/row_file.h"
 #include "storage/verify.h"
 
@@ -328,7 +329,7 @@ Status ros_file_use(Ctx *ctx, RosFile *file, ChunkUse use, const Chunk **out)
     }
     if (verdict == CACHE_ADMITS)
         TRY(column_cache_pin(ctx, cache, slot, load_chunk, &load, out));
-    else if (verdict == CACHE_IS_FULL && use.is_lookup)
+    else if (verdict == CACHE_IS_FULL && use.is_lookup && !schema_is_of_entries(&file->schema))
         row_file_note_page_read(file);
 done:
     return st;

@@ -8,9 +8,12 @@
 
 #include "base/array.h"
 #include "base/memory.h"
+#include "storage/ros/entries.h"
 
 /* Format 1 did not know the files' tails, format 2 no loads. */
-#define TABLE_FORMAT 3u
+#define TABLE_FORMAT   3u
+/* The same bytes, for files of index entries, which a program of format 3 would take for rows. */
+#define ENTRIES_FORMAT 4u
 
 /* --- tables --------------------------------------------------------------------------------- */
 
@@ -201,7 +204,7 @@ static void put_file(StrBuf *out, const RosFile *file)
 
 void ros_table_encode(StrBuf *out, const RosTable *table)
 {
-    put_u32(out, TABLE_FORMAT);
+    put_u32(out, ros_table_has_entries(table) ? ENTRIES_FORMAT : TABLE_FORMAT);
     put_u32(out, table->segments_count);
     put_u64(out, table->loaded_ts);
     for (uint32_t i = 0; i < table->segments_count; i++) {
@@ -337,7 +340,7 @@ Status ros_table_decode(Ctx *ctx, RosStore *store, RelationId relation, Str byte
     Segment *segments = scope_new_array(scope, Segment, count);
     Timestamp loaded_ts = reader.format > 2 ? take_u64(&reader) : 0;
 
-    if (reader.format < 1 || reader.format > TABLE_FORMAT)
+    if (reader.format < 1 || reader.format > ENTRIES_FORMAT)
         reader.bad = true;
     for (uint32_t i = 0; i < count && !reader.bad; i++) {
         segments[i].low = take_str(&reader);

@@ -40,6 +40,9 @@ Status table_dead_run_end(Ctx *ctx, Scope *scope, const Snapshot *snapshot, cons
 /* Rows of tier 5 as the bytes they would be in the tiers above; keys may be NULL. */
 Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows);
 
+/* Nobody will read the same files of entries again, so the scan loads nothing into the cache. */
+void table_raw_scan_bypass_cache(RawScan *scan);
+
 /* Whether `count` rows of a row group come faster from its row file than from the codec's columns;
    a NULL codec wants all columns. */
 bool table_prefers_row_file(const RosFile *file, uint32_t group, const RowCodec *codec,

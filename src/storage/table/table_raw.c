@@ -3,6 +3,7 @@
 // Rows as bytes: raw scans, and rows of tier 5 put together again as the rows they were, for those
 // who ask by key. One thread a scan.
 #include "storage/overflow/overflow.h"
+#include "storage/ros/entries.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_walk.h"
 
@@ -57,6 +58,8 @@ Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, 
     Status st = OK;
     bool is_answered = false;
 
+    if (schema_is_of_entries(&from->file->schema))
+        return entries_read(ctx, scope, from, keys, rows);
     if (table_prefers_row_file(from->file, from->group, NULL, from->count))
         st = row_file_read(ctx, scope, from, keys, rows, &is_answered);
     return st != OK || is_answered ? st : encode_file_rows(ctx, scope, from, keys, rows);
@@ -71,6 +74,9 @@ struct RawScan {
     Scope *copies; /* rows of tier 5 and expanded stubs that the last call gave */
     RelationId relation;
     uint32_t overflow_rows; /* the most rows of the next call; 0: the relation has no stubs */
+    Scope *scope;
+    EntryReader *entries; /* NULL: it has met no file of entries */
+    bool is_single_use;
 };
 
 Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId relation,
@@ -88,6 +94,7 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
                                                    .range = range,
                                                    .descending = descending},
                                      &scan->remote);
+    scan->scope = scope;
     scan->snapshot = snapshot;
     if (snapshot->spot)
         spot_note_scan(snapshot, relation, &range, descending);
@@ -98,9 +105,30 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
     return table_walk_open(ctx, scope, snapshot, relation, &spec, &scan->walk);
 }
 
-/* All places of the step as the file has them, as bytes. */
+void table_raw_scan_bypass_cache(RawScan *scan)
+{
+    scan->is_single_use = true;
+}
+
+static Status read_entry_runs(Ctx *ctx, RawScan *scan, const WalkRows *step, Str *keys, Str *values)
+{
+    Status st = OK;
+
+    if (!scan->entries)
+        scan->entries = entry_reader_new(scan->scope, scan->is_single_use);
+    TRY(entry_reader_enter(ctx, scan->entries, step->file, step->group, step->count));
+    for (const WalkRun *run = step->runs; run < step->runs + step->runs_count; run++)
+        TRY(entry_reader_read(ctx, scan->copies, scan->entries, run->first,
+                              &(EntryBatch){keys + run->at, values + run->at, run->count}));
+done:
+    return st;
+}
+
+/* The step's places that new rows do not take, as the file has them, as bytes. */
 static Status copy_file_rows(Ctx *ctx, RawScan *scan, const WalkRows *step, Str *keys, Str *rows)
 {
+    if (!step->file_rows && schema_is_of_entries(&step->file->schema))
+        return read_entry_runs(ctx, scan, step, keys, rows);
     uint32_t *places = scope_new_array(scan->copies, uint32_t, step->count);
     FileRows from = {step->file, step->group, places, step->count, step->few};
 

@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A stored value is one byte, the length of the key's suffix that the value equals, or the byte
+// LITERAL and then the value. See entries.h.
+#include "storage/ros/entries.h"
+
+#include "base/scratch.h"
+
+#define LITERAL         0u
+/* In place of a length that is not less, which then follows as a u32. */
+#define LONG_SUFFIX     255u
+#define VALUE_COLUMN    1u
+#define ENTRIES_COLUMNS 2u
+
+StorageTable entries_in_columns(Scope *scope, RelationId relation)
+{
+    static const Str name = {"value", sizeof "value" - 1};
+    static const RowColumn column = {.column_id = ENTRIES_COLUMN_ID, .type = {OID_BYTEA, -1}};
+    static const RowSchema schema = {.columns_count = 1, .columns = &column};
+    static const RowSchema *const schemas[] = {&schema};
+    Relation *layout = scope_new(scope, Relation);
+
+    *layout = (Relation){.id = relation, .schemas = schemas, .schemas_count = 1};
+    return (StorageTable){.relation = layout, .names = &name};
+}
+
+bool ros_table_has_entries(const RosTable *table)
+{
+    for (uint32_t i = 0; i < table->segments_count; i++) {
+        if (table->segments[i].file)
+            return schema_is_of_entries(&table->segments[i].file->schema);
+    }
+    return false;
+}
+
+// --- values -------------------------------------------------------------------------------------
+
+static bool ends_key(Str key, Str value)
+{
+    if (value.len == 0 || value.len > key.len)
+        return false;
+    const char *suffix = key.ptr + key.len - value.len;
+    return suffix == value.ptr || memcmp(suffix, value.ptr, value.len) == 0;
+}
+
+static Status encode_value(Ctx *ctx, Scope *scope, Str key, Str value, StrView *out)
+{
+    uint32_t length = (uint32_t)value.len;
+    char head[1 + sizeof length] = {(char)MIN(length, LONG_SUFFIX)};
+    void *memory;
+
+    if (ends_key(key, value)) {
+        memcpy(head + 1, &length, sizeof length);
+        *out = length < LONG_SUFFIX ? strview_make(head, 1) : strview_make(head, sizeof head);
+        return OK;
+    }
+    Status st = scope_alloc_data(ctx, scope, value.len + 1, &memory);
+    if (st != OK)
+        return st;
+    char *bytes = memory;
+    bytes[0] = LITERAL;
+    if (value.len)
+        memcpy(bytes + 1, value.ptr, value.len);
+    *out = strview_make(bytes, value.len + 1);
+    return OK;
+}
+
+Status entries_encode(Ctx *ctx, Scope *scope, const EntryBatch *entries, Batch *out)
+{
+    Status st = OK;
+    StrView *values = scope_new_scratch(scope, StrView, 2 * (size_t)entries->count);
+    StrView *keys = values + entries->count;
+    Vector *columns = scope_new_array(scope, Vector, ENTRIES_COLUMNS);
+
+    columns[0] = (Vector){.type = sql_type(OID_BYTEA), .phys = PHYS_STRING, .values = values};
+    columns[1] = (Vector){.type = sql_type(OID_BYTEA), .phys = PHYS_STRING, .values = keys};
+    *out = (Batch){entries->count, ENTRIES_COLUMNS, columns};
+    for (uint32_t i = 0; i < entries->count; i++) {
+        keys[i] = strview_make(entries->keys[i].ptr, entries->keys[i].len);
+        TRY(encode_value(ctx, scope, entries->keys[i], entries->values[i], &values[i]));
+    }
+done:
+    return st;
+}
+
+/* False if the stored value is malformed. */
+static inline bool decode_value(Str key, Str stored, Str *out)
+{
+    if (stored.len == 0)
+        return false;
+    uint32_t length = (uint8_t)stored.ptr[0];
+
+    if (length == LITERAL) {
+        *out = str_make(stored.ptr + 1, stored.len - 1);
+        return true;
+    }
+    if (UNLIKELY(length == LONG_SUFFIX)) {
+        if (stored.len != 1 + sizeof length)
+            return false;
+        memcpy(&length, stored.ptr + 1, sizeof length);
+    }
+    if (length > key.len)
+        return false;
+    *out = str_make(key.ptr + key.len - length, length);
+    return true;
+}
+
+/* Replaces the stored values by those of the entries. */
+static Status decode_values(Ctx *ctx, const RosFile *file, const EntryBatch *entries)
+{
+    for (uint32_t i = 0; i < entries->count; i++) {
+        if (!decode_value(entries->keys[i], entries->values[i], &entries->values[i]))
+            return error_raise(ctx, E_DATA_CORRUPTED,
+                               "a file of relation %u has a malformed index entry", file->relation);
+    }
+    return OK;
+}
+
+// --- any rows -----------------------------------------------------------------------------------
+
+static Status read_column(Ctx *ctx, Scope *scope, const FileRows *from, uint32_t column, Str *out)
+{
+    Status st = OK;
+    ChunkBuffer buffer;
+    Vector v;
+
+    chunk_buffer_init(&buffer, scope, sql_type(OID_BYTEA), from->count);
+    TRY(ros_rows_read(ctx, scope, from, column, &buffer, &v));
+    for (uint32_t i = 0; i < from->count; i++)
+        out[i] = strview_str(&vector_at(&v, StrView, i));
+done:
+    return st;
+}
+
+Status entries_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *values)
+{
+    Status st = OK;
+    EntryBatch entries = {keys ? keys : scope_new_array(scope, Str, from->count), values,
+                          from->count};
+
+    TRY(read_column(ctx, scope, from, ROS_KEY_COLUMN, entries.keys));
+    TRY(read_column(ctx, scope, from, VALUE_COLUMN, values));
+    TRY(decode_values(ctx, from->file, &entries));
+done:
+    return st;
+}
+
+// --- runs of rows -------------------------------------------------------------------------------
+
+struct EntryReader {
+    Scope *scope;
+    bool is_single_use;
+    RosFile *file; /* NULL: it has entered no group */
+    uint32_t group;
+    uint32_t paid_rows; /* that may be read before the cache hears of another use */
+    const Chunk *chunks[ENTRIES_COLUMNS]; /* pinned; NULL: the column is streamed */
+    RosStream streams[ENTRIES_COLUMNS];
+};
+
+static void unpin_chunks(void *arg)
+{
+    EntryReader *reader = arg;
+
+    for (uint32_t i = 0; i < ENTRIES_COLUMNS; i++) {
+        if (reader->chunks[i])
+            column_cache_unpin(reader->chunks[i]);
+        reader->chunks[i] = NULL;
+    }
+}
+
+EntryReader *entry_reader_new(Scope *scope, bool is_single_use)
+{
+    EntryReader *reader = scope_new(scope, EntryReader);
+
+    *reader = (EntryReader){.scope = scope, .is_single_use = is_single_use};
+    scope_defer(scope, unpin_chunks, reader);
+    return reader;
+}
+
+Status entry_reader_enter(Ctx *ctx, EntryReader *reader, RosFile *file, uint32_t group,
+                          uint32_t count)
+{
+    Status st = OK;
+
+    if (reader->file != file || reader->group != group) {
+        unpin_chunks(reader);
+        reader->file = file;
+        reader->group = group;
+        reader->paid_rows = 0;
+        for (uint32_t i = 0; i < ENTRIES_COLUMNS; i++) {
+            scope_close(reader->streams[i].pages);
+            reader->streams[i] =
+                (RosStream){.scope = reader->scope, .file = file, .group = group, .column = i};
+        }
+    }
+    if (reader->paid_rows < count) {
+        ChunkUse use = {.group = group,
+                        .weight = reader->is_single_use ? 0 : ros_rows_weight(file, group, count)};
+
+        for (; use.column < ENTRIES_COLUMNS; use.column++) {
+            if (!reader->chunks[use.column])
+                TRY(ros_file_use(ctx, file, use, &reader->chunks[use.column]));
+        }
+        reader->paid_rows = MAX(count, (uint32_t)PARQUET_PAGE_ROWS);
+    }
+    reader->paid_rows -= count;
+done:
+    return st;
+}
+
+/* The stream's next read overwrites its strings, so they are copied. */
+static Status read_stream(Ctx *ctx, Scope *scope, RosStream *stream, uint32_t first, uint32_t count,
+                          Str *out)
+{
+    Status st = OK;
+    size_t bytes = 1;
+    void *memory;
+    Vector v;
+
+    TRY(ros_stream_read(ctx, stream, first, count, &v));
+    for (uint32_t i = 0; i < count; i++) {
+        out[i] = strview_str(&vector_at(&v, StrView, i));
+        bytes += out[i].len;
+    }
+    TRY(scope_alloc_data(ctx, scope, bytes, &memory));
+    char *to = memory;
+    for (uint32_t i = 0; i < count; to += out[i++].len)
+        out[i].ptr = memcpy(to, out[i].ptr, out[i].len);
+done:
+    return st;
+}
+
+Status entry_reader_read(Ctx *ctx, Scope *scope, EntryReader *reader, uint32_t first,
+                         const EntryBatch *out)
+{
+    Status st = OK;
+    uint32_t count = out->count;
+
+    ASSERT(first + count <= reader->file->groups[reader->group].rows_count);
+    for (uint32_t column = 0; column < ENTRIES_COLUMNS; column++) {
+        Str *to = column == ROS_KEY_COLUMN ? out->keys : out->values;
+
+        if (!reader->chunks[column]) {
+            TRY(read_stream(ctx, scope, &reader->streams[column], first, count, to));
+            continue;
+        }
+        const Chunk chunk = *reader->chunks[column]; /* a copy, which the stores cannot alias */
+        for (uint32_t i = 0; i < count; i++)
+            to[i] = chunk_string(&chunk, first + i);
+    }
+    TRY(decode_values(ctx, reader->file, out));
+done:
+    return st;
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Files of index entries, whose values are plain bytes instead of encoded rows. Beside the key they
+// have one column. A value that ends its key is stored there as its length, so the keys' prefix
+// encoding is all that a posting list takes. Such files get no row files. Any thread.
+#ifndef DBASPOT_STORAGE_ROS_ENTRIES_H
+#define DBASPOT_STORAGE_ROS_ENTRIES_H
+
+#include "storage/ros/manifest.h"
+#include "storage/ros/rows.h"
+#include "storage/storage.h"
+
+/* No table has a column with this id. */
+#define ENTRIES_COLUMN_ID (INT32_MAX - 2u)
+
+static inline bool schema_is_of_entries(const RowSchema *schema)
+{
+    return schema->columns_count == 1 && schema->columns[0].column_id == ENTRIES_COLUMN_ID;
+}
+
+/* False for a table without files. */
+bool ros_table_has_entries(const RosTable *table);
+/* The layout of a relation of entries, in `scope`. */
+StorageTable entries_in_columns(Scope *scope, RelationId relation);
+
+/* Entries in key order. */
+typedef struct EntryBatch {
+    Str *keys, *values;
+    uint32_t count;
+} EntryBatch;
+
+/* The batch that a RosWriter or a load takes. It lives as long as `scope` and the entries. */
+Status entries_encode(Ctx *ctx, Scope *scope, const EntryBatch *entries, Batch *out);
+
+/* Any rows of a row group, in `scope`. `keys` may be NULL. */
+Status entries_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *values);
+
+/* Reads ascending runs of rows: from the cache if it has or admits the chunks, else by decoding
+   each page once. One thread. */
+typedef struct EntryReader EntryReader;
+
+EntryReader *entry_reader_new(Scope *scope, bool is_single_use);
+/* Goes to a row group, of which about `count` rows are read next. */
+Status entry_reader_enter(Ctx *ctx, EntryReader *reader, RosFile *file, uint32_t group,
+                          uint32_t count);
+/* Fills `out` with out->count entries from the group's row `first` on. They live as long as
+   `scope`, and until the reader enters another group. */
+Status entry_reader_read(Ctx *ctx, Scope *scope, EntryReader *reader, uint32_t first,
+                         const EntryBatch *out);
+
+#endif
