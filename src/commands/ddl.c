@@ -226,7 +226,7 @@ done:
 
 // --- dispatch -----------------------------------------------------------------------------------
 
-static void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env)
+void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env)
 {
     *d = (Ddl){.ctx = ctx,
                .scope = scope,

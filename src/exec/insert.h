@@ -49,6 +49,8 @@ typedef struct IndexBuild {
     bool check_only;
     const struct Backfill
         *backfill; /* one round of an online build; NULL: writers are locked out */
+    /* Instead of building, removes stale entries (exec/index/pending.h); NULL: no. */
+    struct PendingCleaning *cleaning;
 } IndexBuild;
 
 /* Writes an entry for each row that the environment's snapshot sees. 23505 "could not create unique

@@ -40,6 +40,8 @@ Status damage_start(Job *job);
 Status damage_finish(Job *job, bool saves);
 Status scrub_start(Job *job);
 Status auto_analyze_start(Job *job);
+Status auto_clean_step(Job *job);
+Status auto_clean_start(Job *job);
 bool replica_graphs_are_needed(const Node *node);
 Status replica_graphs_start(Job *job);
 Status spot_fold_start(Job *job);

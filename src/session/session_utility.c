@@ -16,7 +16,9 @@
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
 #include "commands/options.h"
+#include "commands/table/clean_indexes.h"
 #include "commands/table/vector_index.h"
+#include "exec/index/pending.h"
 #include "exec/pool.h"
 #include "monitor/events.h"
 #include "session/notify/notify.h"
@@ -278,6 +280,7 @@ typedef struct TableList {
     Scope *scope;
     const char *verb; /* what is to be done with them */
     bool skips_locked;
+    bool only_indexes;
     ARRAY(MaintenanceLock) tables;
     ARRAY(Oid) oids; /* those that were not skipped */
 } TableList;
@@ -399,6 +402,39 @@ done:
     return st;
 }
 
+static Status execute_cleaning(Lifecycle *self)
+{
+    Session *session = self->session;
+    BindEnv bind;
+    DdlEnv env;
+
+    catalog_refresh(session->catalog);
+    session_ddl_env(session, self->run->text, self->snapshot, &bind, &env);
+    env.txns = atomic_load(&session->node->txns);
+    env.lock_timeout_ms = settings_int(session->settings, SETTING_LOCK_TIMEOUT);
+    return ddl_clean_indexes(&session->ctx, self->run->scope, &env, self->arg);
+}
+
+/* Removes the entries of deleted rows from the table's inverted indexes. */
+static Status clean_indexes(Session *session, Run *run, const TableList *list, Oid oid)
+{
+    static const LifecycleOps ops = {.execute = execute_cleaning,
+                                     .rewind = lifecycle_rewind_nothing};
+    const Table *table = (const Table *)catalog_by_oid(session->catalog, oid);
+    IndexCleaning request = {.table = oid, .effort = CLEAN_UNLOCKED};
+
+    if (!table_may_defer(table) || node_is_replica(session->node))
+        return OK;
+    if (session->options.background && list->skips_locked)
+        request.effort = CLEAN_SOME;
+    else if (list->only_indexes && !list->skips_locked)
+        request.effort = CLEAN_ALL;
+    Status st = lifecycle_run(&(Lifecycle){
+        .session = session, .path = PATH_UTILITY, .run = run, .ops = &ops, .arg = &request});
+    run->rows += request.cleaned_count;
+    return st;
+}
+
 /* What is new in the table and its inverted indexes goes to the column store, and its files get
    their vector indexes. */
 static Status settle(Session *session, Scope *scope, Oid oid)
@@ -422,12 +458,13 @@ static Status settle(Session *session, Scope *scope, Oid oid)
     return st;
 }
 
-/* Locks one table at a time, so that a wait holds up nobody on the others. VACUUM settles it.
-   An automatic ANALYZE keeps its locks: once VACUUM waits for it, it must not wait for a table. */
-static Status visit_tables(Session *session, TableList *list, bool settles)
+/* Locks one table at a time, so that a wait holds up nobody on the others. VACUUM cleans and
+   settles it. An automatic ANALYZE keeps its locks: once VACUUM waits for it, it must not wait for
+   a table. */
+static Status visit_tables(Session *session, Run *run, TableList *list, bool vacuums)
 {
     Status st = OK;
-    bool is_locked;
+    bool is_locked, settles = vacuums && !list->only_indexes;
 
     TRY(session_txn_ensure(session));
     if (settles && !list->skips_locked)
@@ -437,9 +474,11 @@ static Status visit_tables(Session *session, TableList *list, bool settles)
         TRY(table_locks_maintain(session, &list->tables.data[i], &is_locked));
         if (is_locked)
             array_push(list->scope, &list->oids, list->tables.data[i].table);
+        if (is_locked && vacuums)
+            TRY(clean_indexes(session, run, list, list->tables.data[i].table));
         if (is_locked && settles)
             TRY(settle(session, list->scope, list->tables.data[i].table));
-        if (!txn_is_distributed(session->txn) && (settles || !session->options.background))
+        if (!txn_is_distributed(session->txn) && (vacuums || !session->options.background))
             txn_rollback_to(session->txn, before);
     }
     if (settles)
@@ -494,8 +533,11 @@ static Status vacuum(Session *session, Run *run)
     option = ast_option_find(&ast->options, "skip_locked");
     if (option)
         TRY(ast_option_bool(&session->ctx, option, &list.skips_locked));
+    option = ast_option_find(&ast->options, "only_indexes");
+    if (option)
+        TRY(ast_option_bool(&session->ctx, option, &list.only_indexes));
     TRY(collect_tables(session, ast, &list));
-    TRY(visit_tables(session, &list, ast->vacuum));
+    TRY(visit_tables(session, run, &list, ast->vacuum));
     if (wants_statistics)
         TRY(analyze(session, run, &list));
     if (is_full && !session->read_only && !node_is_replica(session->node)) {
@@ -503,7 +545,7 @@ static Status vacuum(Session *session, Run *run)
         rewrite.scope = scope_open(run->scope, "vacuum full");
         TRY(run_ddl(session, &rewrite));
     }
-    if (ast->vacuum)
+    if (ast->vacuum && !list.only_indexes)
         count_maintenance(session, &list, USAGE_VACUUMS, USAGE_LAST_VACUUM);
     if (wants_statistics && session->options.background)
         count_maintenance(session, &list, USAGE_AUTO_ANALYZES, USAGE_LAST_AUTO_ANALYZE);

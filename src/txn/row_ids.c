@@ -16,6 +16,7 @@ struct RowIds {
     Mutex lock;
     U64Map *counters; /* relation -> uint64_t, the next id */
     U64Map *floors;   /* likewise, for the counters that are yet to be recovered */
+    U64Map *indexes;  /* the known ones */
 };
 
 RowIds *row_ids_new(Storage *storage)
@@ -26,6 +27,7 @@ RowIds *row_ids_new(Storage *storage)
     ids->scope = scope_open(NULL, "row ids");
     ids->counters = u64map_new(ids->scope);
     ids->floors = u64map_new(ids->scope);
+    ids->indexes = u64map_new(ids->scope);
     mutex_init(&ids->lock);
     return ids;
 }
@@ -109,6 +111,23 @@ void row_ids_keep(RowIds *ids, RelationId relation, Str key)
         row_ids_reserve(ids, relation, (uint64_t)id.int64 + 1);
     error_clear(&ctx);
     scope_close(scope);
+}
+
+void row_ids_keep_for_index(RowIds *ids, RelationId relation, RelationId index, Str key)
+{
+    if (key.len)
+        row_ids_keep(ids, relation, key);
+    mutex_lock(&ids->lock);
+    u64map_put(ids->indexes, index, ids);
+    mutex_unlock(&ids->lock);
+}
+
+bool row_ids_know_index(RowIds *ids, RelationId index)
+{
+    mutex_lock(&ids->lock);
+    bool is_known = u64map_get(ids->indexes, index) != NULL;
+    mutex_unlock(&ids->lock);
+    return is_known;
 }
 
 Status row_ids_take(Ctx *ctx, RowIds *ids, RelationId relation, uint64_t count, uint64_t *first)

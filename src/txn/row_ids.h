@@ -17,6 +17,13 @@ Status row_ids_take(Ctx *ctx, RowIds *ids, RelationId relation, uint64_t count, 
 /* This row's id, and those below it, will not be given; a key of another form says nothing. */
 void row_ids_keep(RowIds *ids, RelationId relation, Str key);
 
+/* An index may still have entries of deleted rows, whose ids must not be given again either. This
+   keeps the greatest such key, which is empty if there is none, and notes the index as known. */
+void row_ids_keep_for_index(RowIds *ids, RelationId relation, RelationId index, Str key);
+bool row_ids_know_index(RowIds *ids, RelationId index);
+struct Txn;
+RowIds *txn_row_ids(const struct Txn *txn);
+
 /* The counter of a sharded relation is recovered beforehand, since that waits for the network. Its
    keys are the ids shifted left by SHARD_SLOT_BITS. `snapshot` is the newest, without a view. */
 

@@ -56,6 +56,11 @@ Status txn_take_row_ids(Ctx *ctx, Txn *txn, RelationId relation, uint64_t count,
     return row_ids_take(ctx, txn->manager->row_ids, relation, count, first);
 }
 
+RowIds *txn_row_ids(const Txn *txn)
+{
+    return txn->manager->row_ids;
+}
+
 uint64_t txn_id(const Txn *txn)
 {
     return txn->id;

@@ -64,31 +64,42 @@ static int compare_terms(const void *a, const void *b)
     return str_compare(*(const Str *)a, *(const Str *)b);
 }
 
+Status inverted_append_value(FuncCall *call, IndexWriter *index, uint32_t column,
+                             const Datum *value, Str row_key)
+{
+    Status st = OK;
+    StrBuf *out = &index->keys.bytes;
+    Terms terms = {0};
+
+    if (!value->is_null)
+        TRY(index->terms[column]->extract(call, value, &terms));
+    TRY(sort_array(call->ctx, terms.data, terms.count, sizeof *terms.data, compare_terms));
+    for (uint32_t i = 0; i < terms.count; i++) {
+        if (i > 0 && str_equal(terms.data[i], terms.data[i - 1]))
+            continue;
+        size_t start = out->len;
+        packed_append(out, STR(""));
+        inverted_append_term(out, str_make(&(char){(char)(column + 1)}, 1), terms.data[i]);
+        strbuf_append_str(out, row_key);
+        uint32_t length = (uint32_t)(out->len - start - sizeof length);
+        memcpy(out->ptr + start, &length, sizeof length);
+        packed_append(out, row_key);
+    }
+done:
+    return st;
+}
+
 Status inverted_append_entries(RowWriter *writer, IndexWriter *index, Str row_key, uint32_t row)
 {
     Status st = OK;
     Worker *worker = writer->worker;
     FuncCall call =
         inverted_call(worker->ctx, scope_open(worker->scope, "terms"), worker->query->env);
-    StrBuf *out = &index->keys.bytes;
 
     for (uint32_t column = 0; column < index->index->columns_count; column++) {
         Datum value = datum_from_vector(index->values[column], row);
-        Terms terms = {0};
-        if (!value.is_null)
-            TRY(index->terms[column]->extract(&call, &value, &terms));
-        TRY(sort_array(worker->ctx, terms.data, terms.count, sizeof *terms.data, compare_terms));
-        for (uint32_t i = 0; i < terms.count; i++) {
-            if (i > 0 && str_equal(terms.data[i], terms.data[i - 1]))
-                continue;
-            size_t start = out->len;
-            packed_append(out, STR(""));
-            inverted_append_term(out, str_make(&(char){(char)(column + 1)}, 1), terms.data[i]);
-            strbuf_append_str(out, row_key);
-            uint32_t length = (uint32_t)(out->len - start - sizeof length);
-            memcpy(out->ptr + start, &length, sizeof length);
-            packed_append(out, row_key);
-        }
+
+        TRY(inverted_append_value(&call, index, column, &value, row_key));
     }
     if (index->index->exclusion)
         TRY(exclusion_append_entry(&call, index, row_key, row));

@@ -11,6 +11,7 @@
 #include "exec/fast_paths.h"
 #include "exec/index/exclusion.h"
 #include "exec/index/inverted_sort.h"
+#include "exec/index/pending.h"
 #include "exec/modify/backfill.h"
 #include "exec/sorter.h"
 #include "storage/table/table_each.h"
@@ -447,14 +448,14 @@ done:
     return st;
 }
 
-/* Each row has its entry: what is more belongs to none. */
+/* Each row has its entry: what is more belongs to a pending deletion, or to none. */
 static Status count_entries(Build *build, Scope *scope)
 {
     Status st = OK;
     Ctx *ctx = build->rows.writer.worker->ctx;
     const Index *index = build->spec->index;
     Str *keys = scope_new_array(scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
-    uint64_t found = 0;
+    uint64_t found = 0, leftovers;
     uint32_t count;
     RawScan *scan;
 
@@ -464,6 +465,8 @@ static Status count_entries(Build *build, Scope *scope)
         TRY(table_raw_scan_next(ctx, scan, keys, keys + BATCH_ROWS_MAX, BATCH_ROWS_MAX, &count));
         found += count;
     } while (count);
+    TRY(pending_count_leftovers(&build->rows, &leftovers));
+    found -= leftovers;
     if (found != build->entries_count)
         FAIL(ctx, E_INDEX_CORRUPTED, "index \"%.*s\" has %llu entries, its table has rows for %llu",
              (int)index->object.name.len, index->object.name.ptr, (unsigned long long)found,
@@ -493,7 +496,9 @@ Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild 
     build->spec = spec;
     TRY(index_rows_init(query->caller, spec, &build->rows));
     TRY(evaluate_constant_predicate(build));
-    if (spec->check_only) {
+    if (spec->cleaning) {
+        TRY(pending_clean(&build->rows, spec->cleaning));
+    } else if (spec->check_only) {
         TRY(scan_table(build, check_batch));
         TRY(count_entries(build, own));
     } else if (spec->backfill && spec->backfill->since) {

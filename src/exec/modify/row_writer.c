@@ -9,6 +9,7 @@
 #include "catalog/row_stamp.h"
 #include "exec/incremental/incremental.h"
 #include "exec/index/exclusion.h"
+#include "exec/index/pending.h"
 #include "exec/modify/capture.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
@@ -252,6 +253,7 @@ static Status encode_hidden_keys(RowWriter *writer, uint32_t rows)
     Datum id = {.type = hidden_key.type};
     uint64_t first;
 
+    TRY(pending_keep_row_ids(writer));
     if (writer->load.load)
         TRY(row_load_take_ids(writer, rows, &first));
     else
@@ -771,6 +773,10 @@ Status row_writer_delete(RowWriter *writer, const Batch *rows)
     }
     for (uint32_t i = 0; i < writer->indexes_count; i++) {
         IndexWriter *index = &writer->indexes[i];
+        if (pending_is_wanted(writer, index->index)) {
+            TRY(pending_add(writer, index, rows));
+            continue;
+        }
         TRY(index_entries(writer, index, rows, &writer->keys));
         for (uint32_t row = 0; row < rows->rows_count; row++) {
             if (index->present[row])

@@ -8,6 +8,7 @@
 #include "catalog/sync/versions.h"
 #include "commands/retention/purge.h"
 #include "commands/stored/stored.h"
+#include "exec/index/pending.h"
 #include "features/retention/retention_int.h"
 #include "session/audit/node_audit.h"
 #include "session/own_session.h"
@@ -155,6 +156,22 @@ static Status renew_table(Copies *self, OwnSession *own, const Catalog *catalog,
     return ctx_check_cancel(session_ctx(self->session));
 }
 
+/* Pending deletions hold the deleted values, and the stale entries their terms. */
+static Status clean_indexes(Copies *self, OwnSession *own, const Catalog *catalog,
+                            const Table *table)
+{
+    const Object *schema = catalog_by_oid(catalog, table->object.schema);
+
+    if (!table_may_defer(table) || catalog_is_temp(catalog, &table->object) ||
+        own_session_run(own, "VACUUM (ONLY_INDEXES)", schema, &table->object) == OK)
+        return OK;
+    array_push(self->scope, &self->all,
+               copy_in(self, catalog, table, "indexes of table",
+                       scope_printf(self->scope, "VACUUM failed with SQLSTATE %s; erase again",
+                                    error_code(&session_ctx(own->session)->error))));
+    return ctx_check_cancel(session_ctx(self->session));
+}
+
 Status copies_renew(Copies *self, Oid database)
 {
     Status st = OK;
@@ -170,6 +187,8 @@ Status copies_renew(Copies *self, Oid database)
     catalog_each(catalog, OBJECT_TABLE, add_table, &tables);
     for (uint32_t i = 0; i < tables.all.count; i++)
         TRY(renew_table(self, &own, catalog, tables.all.data[i]));
+    for (uint32_t i = 0; i < tables.all.count; i++)
+        TRY(clean_indexes(self, &own, catalog, tables.all.data[i]));
     st = own_session_query(&own, "ANALYZE");
     error_adopt(session_ctx(self->session), session_ctx(own.session));
 done:

@@ -158,6 +158,20 @@ Status txn_row_is_newer(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *out)
     return st;
 }
 
+Status txn_try_freeze_key(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *is_frozen)
+{
+    Status st = OK;
+    bool is_granted, is_newer = false;
+
+    ASSERT(!relation_is_sharded(at->relation));
+    TRY(txn_try_key(ctx, txn, at, ROW_WRITTEN_NO_KEY, &is_granted));
+    if (is_granted)
+        TRY(txn_row_is_newer(ctx, txn, at, &is_newer));
+    *is_frozen = is_granted && !is_newer;
+done:
+    return st;
+}
+
 /* A SERIALIZABLE statement that has no side effects may run again at a newer snapshot (TXN-7). */
 static bool can_refresh(const Txn *txn, const KeyPlace *at)
 {

@@ -45,6 +45,9 @@ void txn_undo_insert(Txn *txn, TxnSavepoint savepoint);
 void txn_release_statement_keys(Txn *txn);
 /* Whether another transaction has written the row since the snapshot. It is not sharded. */
 Status txn_row_is_newer(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *out);
+/* Locks a key, with or without a row, against all writers, and does not wait. *is_frozen: it stays
+   as the snapshot shows it until the transaction ends. REQUIRES: the relation is not sharded. */
+Status txn_try_freeze_key(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *is_frozen);
 /* Waits for the transactions that have written the row. TXN_RETRY if it is newer than the snapshot.
  */
 Status txn_await_writers(Ctx *ctx, Txn *txn, const KeyPlace *at, TxnVerdict *verdict);
