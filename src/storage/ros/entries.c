@@ -116,6 +116,64 @@ static Status decode_values(Ctx *ctx, const RosFile *file, const EntryBatch *ent
     return OK;
 }
 
+// --- ranges -------------------------------------------------------------------------------------
+
+/* `head` is the key's, which decides most comparisons without a call. */
+static inline bool is_below(const Chunk *keys, uint32_t row, Str key, uint64_t head)
+{
+    Str own = chunk_string(keys, row);
+    uint64_t own_head = ros_key_head(own, 0);
+
+    return own_head != head ? own_head < head : str_compare(own, key) < 0;
+}
+
+/* The first row of [low, high) that is not below the key. Terms are not spread evenly, so
+   interpolation would only cost probes. */
+static uint32_t bisect(const Chunk *keys, Str key, uint32_t low, uint32_t high)
+{
+    uint64_t head = ros_key_head(key, 0);
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (is_below(keys, middle, key, head))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* The same for a row that is expected soon after `low`. */
+static uint32_t gallop(const Chunk *keys, Str key, uint32_t low)
+{
+    uint64_t head = ros_key_head(key, 0);
+    uint32_t step = 1;
+
+    for (; step <= keys->rows_count - low && is_below(keys, low + step - 1, key, head); step *= 4)
+        low += step;
+    return bisect(keys, key, low, MIN(low + step - 1, keys->rows_count));
+}
+
+bool entries_find_range(const RosFile *file, const KeyRange *range, uint32_t *low, uint32_t *high)
+{
+    uint32_t group = ros_file_group_of_key(file, range->low);
+
+    if (group == UINT32_MAX)
+        group = 0;
+    if (!range->has_high || (group + 1 < file->groups_count &&
+                             str_compare(range->high, file->groups[group + 1].first_key) > 0))
+        return false;
+    const Chunk *keys = ros_file_peek(file, group, ROS_KEY_COLUMN);
+    if (!keys)
+        return false;
+    uint32_t first = bisect(keys, range->low, 0, keys->rows_count);
+    *low = file->groups[group].first_row + first;
+    *high = file->groups[group].first_row + gallop(keys, range->high, first);
+    column_cache_unpin(keys);
+    return true;
+}
+
 // --- any rows -----------------------------------------------------------------------------------
 
 static Status read_column(Ctx *ctx, Scope *scope, const FileRows *from, uint32_t column, Str *out)

@@ -32,6 +32,10 @@ typedef struct EntryBatch {
 /* The batch that a RosWriter or a load takes. It lives as long as `scope` and the entries. */
 Status entries_encode(Ctx *ctx, Scope *scope, const EntryBatch *entries, Batch *out);
 
+/* The file's rows [*low, *high) of a range that is likely to be short, as a term's is. False: that
+   takes ros_file_find, since the range crosses row groups or its keys are not in the cache. */
+bool entries_find_range(const RosFile *file, const KeyRange *range, uint32_t *low, uint32_t *high);
+
 /* Any rows of a row group, in `scope`. `keys` may be NULL. */
 Status entries_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *values);
 

@@ -77,7 +77,45 @@ struct RawScan {
     Scope *scope;
     EntryReader *entries; /* NULL: it has met no file of entries */
     bool is_single_use;
+    /* Without a walk: rows [next_row, end_row) of one row group are all that is left. */
+    bool is_plain;
+    RosFile *file;
+    uint32_t group, next_row, end_row;
 };
+
+/* Most terms have few entries or none, and a walk would cost more than reading them. The scan is
+   plain if they lie in one cached row group and the tiers above have nothing among them. */
+static Status find_plain_entries(Ctx *ctx, RawScan *scan, const RosTable *table, KeyRange range)
+{
+    Status st = OK;
+    const Snapshot *snapshot = scan->snapshot;
+    uint32_t at = ros_table_find(table, range.low), low = 0, high = 0, count;
+    RosFile *file = segment_file(&table->segments[at], snapshot->read_ts);
+    TableMergeSpec news = {.relation = scan->relation,
+                           .range = range,
+                           .floor = table->segments[at].through,
+                           .tombstones = true};
+    TableMerge *merge;
+    Str end, key, value;
+
+    /* A seek in tier 3 outweighs the walk, and might have to be repeated by it. */
+    if (snapshot->overlays || snapshot->no_fast_paths ||
+        view_asks_wos(snapshot->view, news.floor) || !range.has_high ||
+        (ros_table_high(table, at, &end) && str_compare(range.high, end) > 0) ||
+        (file && !entries_find_range(file, &range, &low, &high)))
+        return OK;
+    TRY(table_merge_open(ctx, scan->scope, snapshot, &news, &merge));
+    TRY(table_merge_next(ctx, merge, &key, &value, 1, &count));
+    if (count)
+        goto done;
+    scan->is_plain = true;
+    scan->file = file;
+    scan->group = low < high ? ros_file_group(file, low) : 0;
+    scan->next_row = low;
+    scan->end_row = high;
+done:
+    return st;
+}
 
 Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, RelationId relation,
                            KeyRange range, bool descending, RawScan **out)
@@ -100,7 +138,13 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
         spot_note_scan(snapshot, relation, &range, descending);
     scan->relation = relation;
     scan->overflow_rows = overflow_may_exist(relation);
-    if (scan->overflow_rows || snapshot_table(snapshot, relation))
+    const RosTable *table = snapshot_table(snapshot, relation);
+    if (table && !descending && ros_table_has_entries(table)) {
+        Status st = find_plain_entries(ctx, scan, table, range);
+        if (st != OK || scan->is_plain)
+            return st;
+    }
+    if (scan->overflow_rows || table)
         scan->copies = scope_open(scope, "raw scan");
     return table_walk_open(ctx, scope, snapshot, relation, &spec, &scan->walk);
 }
@@ -136,6 +180,25 @@ static Status copy_file_rows(Ctx *ctx, RawScan *scan, const WalkRows *step, Str 
     return table_file_rows(ctx, scan->copies, &from, keys, rows);
 }
 
+static Status next_plain_entries(Ctx *ctx, RawScan *scan, const EntryBatch *out)
+{
+    Status st = OK;
+
+    if (out->count == 0)
+        return OK;
+    uint32_t first = scan->next_row - scan->file->groups[scan->group].first_row;
+    if (!scan->entries) {
+        scan->entries = entry_reader_new(scan->scope, scan->is_single_use);
+        scan->copies = scope_open(scan->scope, "raw scan");
+    }
+    TRY(entry_reader_enter(ctx, scan->entries, scan->file, scan->group, out->count));
+    TRY(entry_reader_read(ctx, scan->copies, scan->entries, first, out));
+    scan->next_row += out->count;
+    snapshot_count(scan->snapshot, COUNT_FILES, out->count);
+done:
+    return st;
+}
+
 Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint32_t max,
                            uint32_t *count)
 {
@@ -146,6 +209,10 @@ Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint
         return scan->remote->next(ctx, scan->remote, keys, values, max, count);
     if (scan->copies)
         scope_reset(scan->copies);
+    if (scan->is_plain) {
+        *count = MIN(scan->end_row - scan->next_row, MIN(max, (uint32_t)BATCH_ROWS_MAX));
+        return next_plain_entries(ctx, scan, &(EntryBatch){keys, values, *count});
+    }
     if (scan->overflow_rows)
         max = MIN(max, scan->overflow_rows);
     TRY(table_walk_next(ctx, scan->walk, MIN(max, (uint32_t)BATCH_ROWS_MAX), &step));

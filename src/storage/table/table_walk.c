@@ -9,6 +9,7 @@
 #include "storage/table/table_walk.h"
 
 #include "base/scratch.h"
+#include "storage/ros/entries.h"
 #include "types/compare.h"
 
 #define BLOCK_FIRST   64
@@ -163,11 +164,27 @@ static bool goes_by_group(const TableWalk *walk)
            walk->high - walk->low > walk->file->groups[0].rows_count / WIDE_SHARE;
 }
 
+/* Sets `low` and `high` from the range. */
+static Status find_file_rows(Ctx *ctx, TableWalk *walk)
+{
+    Status st = OK;
+    bool exact;
+
+    if (schema_is_of_entries(&walk->file->schema) &&
+        entries_find_range(walk->file, &walk->range, &walk->low, &walk->high))
+        return OK;
+    TRY(ros_file_find(ctx, walk->file, walk->range.low, &walk->low, &exact));
+    walk->high = walk->file->rows_count;
+    if (walk->range.has_high)
+        TRY(ros_file_find(ctx, walk->file, walk->range.high, &walk->high, &exact));
+done:
+    return st;
+}
+
 static Status open_segment(Ctx *ctx, TableWalk *walk)
 {
     Status st = OK;
     const Segment *segment = &walk->table->segments[walk->segment];
-    bool exact;
 
     ASSERT(segment->through <= walk->snapshot->read_ts ||
            segment->since > walk->snapshot->read_ts); /* ROS-2 */
@@ -176,12 +193,8 @@ static Status open_segment(Ctx *ctx, TableWalk *walk)
     walk->file = segment_file(segment, walk->snapshot->read_ts);
     walk->low = walk->high = 0;
     walk->checked_group = UINT32_MAX;
-    if (walk->file) {
-        TRY(ros_file_find(ctx, walk->file, walk->range.low, &walk->low, &exact));
-        walk->high = walk->file->rows_count;
-        if (walk->range.has_high)
-            TRY(ros_file_find(ctx, walk->file, walk->range.high, &walk->high, &exact));
-    }
+    if (walk->file)
+        TRY(find_file_rows(ctx, walk));
     walk->few = walk->high - walk->low <= ROW_FILE_ROWS_MAX;
     walk->by_group = goes_by_group(walk);
     if (!walk->by_group)
