@@ -188,7 +188,7 @@ StorageTable index_in_columns(Scope *scope, const Storage *storage, const Table 
     ASSERT(index_has_files(index));
     out.rows_only = layout.tier == TABLE_TIER_ROWS || !storage_has_current_format(storage);
     out.always = layout.tier == TABLE_TIER_COLUMNS;
-    out.group_rows = layout.group_rows;
+    out.group_rows = layout.group_rows ? layout.group_rows : storage_group_rows(storage);
     out.compression = layout.compression;
     return out;
 }

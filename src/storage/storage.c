@@ -215,6 +215,11 @@ bool storage_has_current_format(const Storage *storage)
     return atomic_load(&storage->has_current_format);
 }
 
+uint32_t storage_group_rows(const Storage *storage)
+{
+    return storage->options.group_rows;
+}
+
 bool storage_had_older_format(const Storage *storage)
 {
     return storage->had_older_format;

@@ -88,6 +88,8 @@ Status storage_leader_changed(Ctx *ctx);
 Files *storage_files(Storage *storage);
 /* Columns of files that are not its own (storage/outside.h). */
 struct OutsideFiles *storage_outside_files(Storage *storage);
+/* StorageOptions.group_rows. */
+uint32_t storage_group_rows(const Storage *storage);
 /* The memory that transactions and queries may take. */
 MemoryPool *storage_pool(Storage *storage);
 

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_EXEC_INDEX_INDEX_ROWS_H
 #define DBASPOT_EXEC_INDEX_INDEX_ROWS_H
 
+#include "base/hash.h"
 #include "exec/insert.h"
 #include "exec/modify/row_writer.h"
 
@@ -21,6 +22,17 @@ Status index_rows_init(Worker *worker, const IndexBuild *spec, IndexRows *out);
 /* Sets `keys` from a batch of the scan, and returns its rows for index_evaluate or index_entries.
  */
 Batch index_rows_take(IndexRows *rows, const Batch *scanned);
+
+/* Of a set of entries, in any order. */
+typedef struct EntrySum {
+    uint64_t count, checksum;
+} EntrySum;
+
+static inline void entry_sum_add(EntrySum *sum, Str key, Str value)
+{
+    sum->count++;
+    sum->checksum += hash_u64(hash_combine(hash_str(key), hash_str(value)));
+}
 
 typedef Status (*IndexRowsEach)(void *arg, const Batch *scanned);
 /* Scans a range at the query's snapshot. The worker's batch scope is reset after each call. */

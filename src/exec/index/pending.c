@@ -491,7 +491,7 @@ done:
 
 /* A stale entry may be gone: updates remove entries at once, and so does cleaning another record.
  */
-static Status count_stored(const Records *records, uint64_t *total)
+static Status sum_stored(const Records *records, EntrySum *sum)
 {
     Status st = OK;
     Worker *worker = records->rows->writer.worker;
@@ -505,28 +505,30 @@ static Status count_stored(const Records *records, uint64_t *total)
         TRY(table_get_each(worker->ctx, worker->batch, records->snapshot,
                            records->rows->index.index->relation_id, records->stale.data + first,
                            count, values, found));
-        for (uint32_t i = 0; i < count; i++)
-            *total += found[i];
+        for (uint32_t i = 0; i < count; i++) {
+            if (found[i])
+                entry_sum_add(sum, records->stale.data[first + i], values[i]);
+        }
     }
 done:
     return st;
 }
 
-Status pending_count_leftovers(IndexRows *rows, uint64_t *out)
+Status pending_sum_leftovers(IndexRows *rows, EntrySum *sum)
 {
     Status st = OK;
     Worker *worker = rows->writer.worker;
     Scope *position = scope_open(worker->scope, "leftovers");
     KeyRange rest = records_range(worker->scope);
 
-    *out = 0;
     while (index_may_defer(rows->index.index) && !is_empty(&rest)) {
         Records records = {.rows = rows, .snapshot = worker->query->env->snapshot};
 
         TRY(read_records(&records, position, &rest, true));
         TRY(find_stale_entries(&records));
-        TRY(count_stored(&records, out));
-        *out += records.all.count;
+        TRY(sum_stored(&records, sum));
+        for (uint32_t i = 0; i < records.all.count; i++)
+            entry_sum_add(sum, records.all.data[i].key, records.all.data[i].values);
         scope_reset(worker->batch);
     }
 done:

@@ -32,7 +32,7 @@ typedef struct PendingCleaning {
 /* Cleans the records that exist now, in short transactions of its own, and waits for no row lock.
    REQUIRES: a table lock that keeps the index; on a sharded table, one that keeps writers out. */
 Status pending_clean(IndexRows *rows, PendingCleaning *cleaning);
-/* How many of the index's rows at the query's snapshot are pending records or stale entries. */
-Status pending_count_leftovers(IndexRows *rows, uint64_t *out);
+/* Adds the pending records and the stale entries that the index has at the query's snapshot. */
+Status pending_sum_leftovers(IndexRows *rows, EntrySum *sum);
 
 #endif

@@ -20,9 +20,6 @@
 #include "txn/quota.h"
 #include "txn/remote.h"
 
-/* Fewer entries are not worth a file. */
-#define LOAD_ENTRIES_MIN 32768
-
 typedef struct Build {
     const IndexBuild *spec;
     IndexRows rows;
@@ -30,8 +27,9 @@ typedef struct Build {
     StrView *keys, *values;
     EntryBatch written;
     InvertedSort *inverted; /* instead of the sorter */
-    Str duplicate;          /* the row of a second entry with one key */
-    uint64_t entries_count; /* of those that were looked for */
+    StorageTable files;
+    Str duplicate;     /* the row of a second entry with one key */
+    EntrySum expected; /* of a check */
 } Build;
 
 enum { ENTRY_KEY, ENTRY_VALUE, ENTRY_COLUMNS };
@@ -298,14 +296,11 @@ static Status load_inverted(void *arg)
     Status st = OK;
     Build *build = arg;
     Worker *worker = build->rows.writer.worker;
-    StorageTable *columns = scope_new(worker->scope, StorageTable);
     TableLoad *load;
     LoadFit fit;
     Batch batch;
 
-    *columns = index_in_columns(worker->scope, catalog_storage(worker->query->env->catalog),
-                                build->spec->table, build->spec->index);
-    TRY(txn_load(worker->ctx, build->rows.writer.txn, columns, false, &load));
+    TRY(txn_load(worker->ctx, build->rows.writer.txn, &build->files, false, &load));
     if (!load)
         return OK;
     while (build->written.count) {
@@ -322,11 +317,12 @@ done:
     return st;
 }
 
+/* Less than half a row group is not worth a file. */
 static bool wants_load(const Build *build)
 {
-    bool is_columnar = table_layout(build->spec->table->options).tier == TABLE_TIER_COLUMNS;
+    uint64_t least = build->files.always ? 1 : MAX(build->files.group_rows / 2, 1u);
 
-    return inverted_sort_count(build->inverted) >= (is_columnar ? 1 : LOAD_ENTRIES_MIN) &&
+    return inverted_sort_count(build->inverted) >= least &&
            query_has_fast_paths(build->rows.writer.worker->query);
 }
 
@@ -336,6 +332,8 @@ static Status build_inverted(Build *build)
     Worker *worker = build->rows.writer.worker;
     const Backfill *backfill = build->spec->backfill;
 
+    build->files = index_in_columns(worker->scope, catalog_storage(worker->query->env->catalog),
+                                    build->spec->table, build->spec->index);
     TRY(inverted_sort_run(worker->query, build->spec, &build->inverted));
     TRY(next_inverted(build));
     if (wants_load(build) && backfill)
@@ -418,7 +416,6 @@ static Status check_expected(Build *build, Expected *expected)
             TRY(fail_at(build, expected->rows[i], E_INDEX_CORRUPTED,
                         "an entry names the wrong row in index", "belongs to another row"));
     }
-    build->entries_count += expected->count;
     expected->count = 0;
 done:
     return st;
@@ -448,29 +445,69 @@ done:
     return st;
 }
 
-/* Each row has its entry: what is more belongs to a pending deletion, or to none. */
-static Status count_entries(Build *build, Scope *scope)
+static Status sum_batch(void *arg, const Batch *scanned)
 {
     Status st = OK;
-    Ctx *ctx = build->rows.writer.worker->ctx;
-    const Index *index = build->spec->index;
+    Build *build = arg;
+    const IndexWriter *index = &build->rows.index;
+    Str key, value;
+
+    TRY(make_entries(build, scanned));
+    for (uint32_t row = 0; row < scanned->rows_count; row++) {
+        for (Str rest = byte_list_at(&index->keys, row); index->present[row] && rest.len;) {
+            index_next_entry(index->index, &rest, byte_list_at(&build->rows.keys, row), &key,
+                             &value);
+            entry_sum_add(&build->expected, key, value);
+        }
+    }
+done:
+    return st;
+}
+
+static Status sum_stored(Build *build, EntrySum *out)
+{
+    Status st = OK;
+    Worker *worker = build->rows.writer.worker;
+    Scope *scope = scope_open(worker->scope, "stored entries");
     Str *keys = scope_new_array(scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
-    uint64_t found = 0, leftovers;
+    Str *values = keys + BATCH_ROWS_MAX;
     uint32_t count;
     RawScan *scan;
 
-    TRY(table_raw_scan_open(ctx, scope, build->rows.writer.worker->query->env->snapshot,
-                            index->relation_id, (KeyRange){0}, false, &scan));
+    TRY(table_raw_scan_open(worker->ctx, scope, worker->query->env->snapshot,
+                            build->spec->index->relation_id, (KeyRange){0}, false, &scan));
     do {
-        TRY(table_raw_scan_next(ctx, scan, keys, keys + BATCH_ROWS_MAX, BATCH_ROWS_MAX, &count));
-        found += count;
+        TRY(ctx_check_cancel(worker->ctx));
+        TRY(table_raw_scan_next(worker->ctx, scan, keys, values, BATCH_ROWS_MAX, &count));
+        for (uint32_t i = 0; i < count; i++)
+            entry_sum_add(out, keys[i], values[i]);
     } while (count);
-    TRY(pending_count_leftovers(&build->rows, &leftovers));
-    found -= leftovers;
-    if (found != build->entries_count)
-        FAIL(ctx, E_INDEX_CORRUPTED, "index \"%.*s\" has %llu entries, its table has rows for %llu",
+done:
+    scope_close(scope);
+    return st;
+}
+
+/* Looking up each entry would decode a page of a file for each. So checksums are compared, and the
+   entries are looked up only to name a row that is wrong. */
+static Status check_index(Build *build)
+{
+    Status st = OK;
+    const Index *index = build->spec->index;
+    EntrySum stored = {0}, leftovers = {0};
+
+    TRY(scan_table(build, sum_batch));
+    TRY(pending_sum_leftovers(&build->rows, &leftovers));
+    TRY(sum_stored(build, &stored));
+    uint64_t found = stored.count - leftovers.count;
+    if (found == build->expected.count &&
+        stored.checksum - leftovers.checksum == build->expected.checksum)
+        return OK;
+    TRY(scan_table(build, check_batch));
+    if (found != build->expected.count) /* each row has its entry: what is more belongs to none */
+        FAIL(build->rows.writer.worker->ctx, E_INDEX_CORRUPTED,
+             "index \"%.*s\" has %llu entries, its table has rows for %llu",
              (int)index->object.name.len, index->object.name.ptr, (unsigned long long)found,
-             (unsigned long long)build->entries_count);
+             (unsigned long long)build->expected.count);
 done:
     return st;
 }
@@ -499,8 +536,7 @@ Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild 
     if (spec->cleaning) {
         TRY(pending_clean(&build->rows, spec->cleaning));
     } else if (spec->check_only) {
-        TRY(scan_table(build, check_batch));
-        TRY(count_entries(build, own));
+        TRY(check_index(build));
     } else if (spec->backfill && spec->backfill->since) {
         TRY(backfill_round(spec->backfill, &build->rows.writer, &build->rows.scan, remove_changed,
                            add_changed, build));

@@ -208,9 +208,11 @@ Status txn_load(Ctx *ctx, Txn *txn, const StorageTable *table, bool keyed, Table
 
     *out = NULL;
     /* A SERIALIZABLE transaction tells the others each key that it writes. */
-    if (txn->serial || !txn->writes || relation_is_sharded(table->relation->id) ||
-        (keyed && state == NULL))
+    if (txn->serial || relation_is_sharded(table->relation->id) || (keyed && state == NULL))
         return OK;
+    Status st = txn->writes ? OK : txn_check_writable(ctx, txn, table->relation->id);
+    if (st != OK)
+        return st;
     if (keyed) {
         if (open_own(state))
             mutex_unlock(&state->own->mutex);
