@@ -19,8 +19,6 @@ Status online_rewrite(Ddl *d, const Table *from, const Table *to);
 
 /* Whether the command needs a rewrite that keeps every value, and so every constraint. */
 Status alter_is_widening(Ddl *d, const Table *table, const AstAlterCommand *command, bool *out);
-/* For a command that does not go through ddl_execute. */
-void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env);
 /* Calls `fn` as the object's owner, whose functions must not gain the caller's privileges. */
 Status ddl_run_as_owner(Ddl *d, const Object *object, Status (*fn)(void *arg), void *arg);
 /* Binds the index's expressions and runs the build as the table's owner. */
