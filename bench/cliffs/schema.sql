@@ -7,6 +7,12 @@ CREATE INDEX ON item (owner);
 CREATE INDEX ON item USING gin (tags);
 CREATE INDEX ON item USING gin (doc);
 
+CREATE EXTENSION pg_trgm;
+CREATE TABLE note AS SELECT id, md5(id::text) || ' ' || left(md5(owner::text), 9) AS body FROM item WHERE id < 50000;
+CREATE TABLE post (id int PRIMARY KEY, body text);
+INSERT INTO post TABLE note;
+CREATE INDEX ON post USING gin (body gin_trgm_ops);
+
 CREATE TABLE booking AS SELECT id, span FROM item;
 CREATE INDEX ON booking USING gist (span);
 CREATE TABLE few AS SELECT generate_series(1, 300) AS id;

@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Index files and pending deletions in a cluster: on replicas, after a failover, during an upgrade, and when their
+table becomes sharded.
+
+    tests/shard/inverted_test.py DBASPOT [TEST...]
+"""
+
+import sys
+
+sys.dont_write_bytecode = True
+
+from sharded import ShardedCluster, expect, expect_equal, wait_for, wire
+
+ROWS = 3000
+TABLE = f"""CREATE TABLE t (k int PRIMARY KEY, tags int[]) WITH (reference = true);
+            INSERT INTO t SELECT i, ARRAY(SELECT generate_series(i, i + 19)) FROM generate_series(1, {ROWS}) i"""
+INDEX = "CREATE INDEX by_tag ON t USING gin (tags)"
+SEARCH = "SELECT k FROM t WHERE tags @> '{100}' ORDER BY k"
+ODD = [[str(key)] for key in range(81, 101, 2)]
+
+
+def files(node):
+    """The table is too small for any."""
+    return list((node.data / "ros").glob("*.parquet"))
+
+
+def expect_odd_rows(cluster):
+    expect_equal(cluster.rows(SEARCH), ODD)
+    cluster.rows("REINDEX (VERIFY) INDEX by_tag")
+
+
+def has_pending_deletions(cluster):
+    """Only then does an uncommitted insert of a deleted key stand in the way of cleaning."""
+    with cluster.leader().connect() as writer, cluster.leader().connect() as client:
+        writer.rows("BEGIN; INSERT INTO t VALUES (2, NULL)")
+        client.rows("SET lock_timeout = '200ms'")
+        return wire.error_of(client.run("VACUUM (ONLY_INDEXES) t")) == "55P03"
+
+
+def test_replicas_and_failover(program):
+    with ShardedCluster(program, flags=("--autovacuum", "off")) as cluster:
+        leader, *others = cluster.roles()
+        for text in TABLE, INDEX, "DELETE FROM t WHERE k % 2 = 0":
+            leader.rows(text)
+        late = cluster.add()  # it starts from a snapshot
+        for node in *others, late:
+            wait_for(lambda node=node: node.local(SEARCH) == ODD and files(node), "the index on a replica")
+        leader.kill()
+        expect_odd_rows(cluster)
+        expect(has_pending_deletions(cluster), "the deletions were not deferred")
+        cluster.rows("VACUUM t")
+        expect(not has_pending_deletions(cluster), "VACUUM has left deletions")
+        expect_odd_rows(cluster)
+        leader.start().ready()
+        cluster.settle()
+        cluster.stop()
+        cluster.expect_equal(cluster.nodes)
+
+
+def test_the_new_format_waits_for_finalizing(program):
+    with ShardedCluster(program, size=0, flags=("--autovacuum", "off")) as cluster:
+        node = cluster.add("--cluster-protocol-max", "18")
+        node.stop()
+        node.flags = ()
+        node.start().ready()
+        for text in TABLE, INDEX, "DELETE FROM t WHERE k % 2 = 0", "VACUUM (ANALYZE) t", "INSERT INTO t VALUES (2, '{1}')",\
+                "DELETE FROM t WHERE k = 2":
+            node.rows(text)
+        expect(not files(node) and not has_pending_deletions(cluster), "the new format is written before finalizing")
+        wait_for(lambda: node.rows("SELECT newest_protocol > 18 FROM dbaspot.nodes") == [["t"]], "the new protocol's offer")
+        node.admin("finalize")
+        wait_for(lambda: node.rows("VACUUM t") or files(node), "the old entries' move")
+        node.rows("INSERT INTO t VALUES (2, '{1}'); DELETE FROM t WHERE k = 2")
+        expect(has_pending_deletions(cluster), "deletions are not deferred after finalizing")
+        expect_odd_rows(cluster)
+
+
+def test_a_table_becomes_sharded_with_pending_deletions(program):
+    with ShardedCluster(program, flags=("--autovacuum", "off")) as cluster:
+        node = cluster.leader()
+        for text in TABLE.replace(" WITH (reference = true)", ""), INDEX, "DELETE FROM t WHERE k % 2 = 0":
+            node.rows(text)
+        node.rows("ALTER DATABASE postgres SET dbaspot.placement = auto")
+        cluster.await_shards("count(*) > 0")
+        expect_odd_rows(cluster)
+        node.rows("INSERT INTO t VALUES (100, '{99}')")
+        expect(has_pending_deletions(cluster), "they were not copied")
+        cluster.rows("VACUUM (ONLY_INDEXES) t")
+        expect(not has_pending_deletions(cluster), "VACUUM has left deletions")
+        expect_odd_rows(cluster)
+        expect_equal(cluster.rows("SELECT k FROM t WHERE tags @> '{99}' AND k > 98 ORDER BY k"), [["99"], ["100"]])
+        cluster.rows("DROP INDEX IF EXISTS by_tag; " + INDEX)
+        expect_odd_rows(cluster)
+
+
+if __name__ == "__main__":
+    wire.main()
