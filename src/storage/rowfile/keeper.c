@@ -293,7 +293,7 @@ void row_file_note_page_read(RosFile *file)
     RowFile *row_file = &file->row_file;
     RowFileKeeper *self = file->store->keeper;
     uint64_t values = (uint64_t)file->rows_count * (file->schema.columns_count + 1);
-    uint64_t enough = MAX(values / VALUES_PER_READ, PAGE_READS_MIN);
+    uint64_t enough = MAX(values / VALUES_PER_READ, MIN(file->rows_count, PAGE_READS_MIN));
 
     if (self && self->storage->options.row_file_limit != 0 &&
         (atomic_fetch_add(&row_file->page_reads, 1) + 1) % enough == 0 &&

@@ -48,6 +48,7 @@ class Queries:
     @staticmethod
     def add_arguments(parser):
         parser.add_argument("--mode", choices=["postgres", "plans", "tiers", "sharded"], default="postgres")
+        parser.add_argument("--uncached", action="store_true", help="stream scans, and read pages and row files")
         parser.add_argument("--without-icu-default", action="store_true", help="for a release that lacks the feature")
         parser.add_argument("--statistics", action="store_true", help="print how often each outcome occurred")
 
@@ -67,7 +68,8 @@ class Queries:
         if mode == "sharded":
             self.server = ShardedServer(program, "--dbaspot-fragment-rows", "0")
         else:
-            self.server = wire.Server(program, *["--row-group-rows", "3"] * (mode == "tiers"))
+            flags = ["--row-group-rows", "3"] * (mode == "tiers") + ["--cache-limit", "1kB"] * self.options.uncached
+            self.server = wire.Server(program, *flags)
         self.tested = contextlib.ExitStack()
         self.tested.enter_context(self.server)
         self.our_connections = self.connect(self.tested, self.server)
