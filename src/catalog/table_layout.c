@@ -172,18 +172,19 @@ StorageTable table_in_columns(Scope *scope, const Table *table)
     return out;
 }
 
-static_assert(ENTRIES_COLUMN_ID != ROW_STAMP_COLUMN_ID, "a table is not taken for an index");
+static_assert(POSTINGS_COLUMN_ID < ROW_STAMP_COLUMN_ID, "a table is not taken for an index");
 
 bool index_has_files(const Index *index)
 {
-    return index_is_inverted(index) && !index->exclusion && !index_methods[index->method].nearest;
+    return !index->clustered && !index_is_checked_later(index) &&
+           !index_methods[index->method].nearest;
 }
 
 StorageTable index_in_columns(Scope *scope, const Storage *storage, const Table *table,
                               const Index *index)
 {
     TableLayout layout = table_layout(table->options);
-    StorageTable out = entries_in_columns(scope, index->relation_id);
+    StorageTable out = entries_in_columns(scope, index->relation_id, index_is_inverted(index));
 
     ASSERT(index_has_files(index));
     out.rows_only = layout.tier == TABLE_TIER_ROWS || !storage_has_current_format(storage);

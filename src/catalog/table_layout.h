@@ -37,8 +37,8 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value);
 TableLayout table_layout(Str options);
 /* What storage needs to lay the table's rows out in columns; `scope` has what the table has not. */
 StorageTable table_in_columns(Scope *scope, const Table *table);
-/* Whether the index's entries may lie in files: those of an inverted index that no constraint
-   probes. */
+/* Whether the index has entries that may lie in files: not those of an exclusion or deferrable
+   constraint, or of a vector index. */
 bool index_has_files(const Index *index);
 /* As table_in_columns, for such an index of the table. */
 StorageTable index_in_columns(Scope *scope, const Storage *storage, const Table *table,

@@ -435,7 +435,7 @@ static Status clean_indexes(Session *session, Run *run, const TableList *list, O
     return st;
 }
 
-/* What is new in the table and its inverted indexes goes to the column store, and its files get
+/* What is new in the table and its indexes goes to the column store, and its files get
    their vector indexes. */
 static Status settle(Session *session, Scope *scope, Oid oid)
 {

@@ -16,7 +16,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-from wire import Client, Server, expect, files_with, main, wait_for
+from wire import Client, Server, error_of, expect, files_with, main, wait_for
 
 GROUP_ROWS = 1000
 FILE_ROWS = 16 * GROUP_ROWS
@@ -131,6 +131,61 @@ def test_a_lookup_is_one_read_also_after_a_restart(program):
                    "the limit does not hold")
 
 
+def code_of(number):
+    return number * 7919 % ROWS
+
+
+def probe_unique(client):
+    numbers = random.sample(range(ROWS), 1000)
+    found = client.rows(";".join(f"SELECT id FROM coded WHERE code = {code_of(i)}" for i in numbers))
+    expect(found == [[str(i)] for i in numbers], "a unique index gives a wrong row")
+
+
+def probe_ranges(client):
+    owners = random.sample(range(ROWS // 8), 1000)
+    found = client.rows(";".join(f"SELECT id FROM coded WHERE owner = {owner} ORDER BY id" for owner in owners))
+    expect(found == [[str(key)] for owner in owners for key in range(owner, ROWS, ROWS // 8)], "an index gives wrong rows")
+
+
+def test_an_index_probe_reads_a_row_file(program):
+    with Server(program, "--cache-limit", "1MB", "--row-group-rows", "32000") as server, Client(server) as client:
+        client.rows(f"""CREATE TABLE coded (id int PRIMARY KEY, code int, owner int, filler text);
+                        INSERT INTO coded SELECT i, i * 7919 % {ROWS}, i % {ROWS // 8}, md5(i::text)
+                        FROM generate_series(0, {ROWS - 1}) i""")
+        client.rows("VACUUM")
+        row_bytes, = growth(client, lambda: client.rows("CREATE UNIQUE INDEX ON coded (code); CREATE INDEX ON coded (owner)"),
+                            "memory_bytes")
+        expect(row_bytes < 4 * ROWS, f"the entries take {row_bytes} bytes as rows")
+
+        client.rows("SET dbaspot.spot = off")
+        for probe in probe_unique, probe_ranges:
+            def count(*names, probe=probe):
+                return growth(client, lambda: probe(client), *names)
+            wait_for(lambda: count("page_reads", "cache_loads") == [0, 0], "the row files")
+            reads, read_bytes = count("row_file_reads", "row_file_read_bytes")
+            # One range in 30 or so lies across two blocks.
+            expect(0 < reads <= 2150 and read_bytes == 4096 * reads, f"{reads} reads of {read_bytes} bytes")
+        expect(error_of(client.run(f"INSERT INTO coded VALUES (-1, {code_of(5)})")) == "23505", "a duplicate is accepted")
+        client.rows(f"DELETE FROM coded WHERE id = 5; INSERT INTO coded VALUES (-1, {code_of(5)}, 5)")
+        expect(client.rows("SELECT id FROM coded WHERE owner = 5 ORDER BY id LIMIT 2") == [["-1"], [str(5 + ROWS // 8)]],
+               "changes are not seen")
+        client.rows("REINDEX (VERIFY) INDEX coded_code_idx; REINDEX (VERIFY) INDEX coded_owner_idx")
+
+
+def test_a_loaded_unique_index_finds_every_duplicate(program):
+    """Entries are loaded in batches of 2,048."""
+    with Server(program, "--row-group-rows", str(GROUP_ROWS)) as server, Client(server) as client:
+        client.rows("CREATE TABLE t (id int PRIMARY KEY, code int); INSERT INTO t SELECT i, i FROM generate_series(1, 9000) i")
+        for work_mem in "64kB", "64MB":
+            for code in 1, 2047, 2048, 2049, 8999:
+                answer = client.run(f"SET work_mem = '{work_mem}'; UPDATE t SET code = {code} WHERE id = {code + 1};"
+                                    "CREATE UNIQUE INDEX ON t (code)")
+                details = [message.fields().get("D") for message in answer if message.kind == "E"]
+                expect(details == [f"Key (code)=({code}) is duplicated."], f"{code}: {details}")
+        client.rows("BEGIN; ALTER TABLE t ADD UNIQUE (code), ADD FOREIGN KEY (id) REFERENCES t (code)")
+        expect(error_of(client.run("INSERT INTO t VALUES (9001, 77)")) == "23505", "its own transaction misses an entry")
+
+
 def test_a_table_that_fits_gets_no_row_file(program):
     with Server(program, "--row-group-rows", str(GROUP_ROWS)) as server, Client(server) as client:
         client.rows(ITEMS)
@@ -238,6 +293,7 @@ def test_every_way_of_reading_gives_the_same_rows(program):
             for condition in (f"id = {key}", f"id IN ({key}, {key + 1}, {key // 2}) ORDER BY id",
                               f"id BETWEEN {key} AND {key + rng.choice([5, 100, 400])} ORDER BY id",
                               f"id > {key} ORDER BY id LIMIT 7", f"id < {key} ORDER BY id DESC LIMIT {rng.choice([3, 300])}",
+                              f"c2 = {key * key}", f"c1 = {key // 7} ORDER BY id", f"c2 < {key * key} ORDER BY c2 DESC LIMIT 9",
                               f"c2 % 997 = {key % 997} ORDER BY id"):
                 both(f"SELECT * FROM @ WHERE {condition}")
             both(f"SELECT count(c{column}), md5(string_agg(c{column}::text, '' ORDER BY id)) FROM @ WHERE id > {key}")
@@ -245,6 +301,7 @@ def test_every_way_of_reading_gives_the_same_rows(program):
 
         client.rows(f"CREATE TABLE t AS SELECT i AS id, {values} FROM generate_series(1, 12000) i;"
                     "ALTER TABLE t ADD PRIMARY KEY (id);"
+                    "CREATE UNIQUE INDEX ON t (c2); CREATE INDEX ON t (c1, c7 DESC);"
                     "CREATE TABLE reference (LIKE t INCLUDING ALL) WITH (tier = 'rows'); INSERT INTO reference TABLE t")
         client.rows("VACUUM")
         for change in ("SELECT 1", "UPDATE @ SET c7 = 'new' WHERE id % 53 = 0", "DELETE FROM @ WHERE id % 47 = 0",

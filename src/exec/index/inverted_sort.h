@@ -10,7 +10,8 @@
 
 typedef struct InvertedSort InvertedSort;
 
-/* Reads the table at the query's snapshot. Memory is the query's. REQUIRES: index_has_files. */
+/* Reads the table at the query's snapshot. Memory is the query's. REQUIRES: the index is
+   inverted. */
 Status inverted_sort_run(Query *query, const IndexBuild *spec, InvertedSort **out);
 uint64_t inverted_sort_count(const InvertedSort *sort);
 /* The next entries, which live until the next call; none at the end. The keys ascend if the table's

@@ -33,7 +33,7 @@
 
 bool index_may_defer(const Index *index)
 {
-    if (!index_has_files(index))
+    if (!index_is_inverted(index) || !index_has_files(index))
         return false;
     for (uint32_t i = 0; i < index->columns_count; i++) {
         const TermOps *terms = index_opclass(index, i)->terms;

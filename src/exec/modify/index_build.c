@@ -2,7 +2,7 @@
 //
 // Filling a new index from the rows of its table: its entries are sorted and then written, which
 // touches each piece of memory once. A unique index finds a duplicate when it meets its neighbour;
-// the table is read again for the message. A large inverted index is loaded into files instead. Or
+// the table is read again for the message. The entries of a large index are loaded into files. Or
 // checking that an old index has an entry for each row and no other. Under a table lock that keeps
 // writers out, or as a round of a backfill.
 #include "base/scratch.h"
@@ -25,9 +25,13 @@ typedef struct Build {
     IndexRows rows;
     Sorter *sorter; /* of entries: key and value */
     StrView *keys, *values;
+    RunMerge *merge;    /* NULL: the sorter has not spilled */
+    uint64_t sorted_at; /* else its next entry */
     EntryBatch written;
+    StrBuf last_key;        /* of the entries before those */
     InvertedSort *inverted; /* instead of the sorter */
-    StorageTable files;
+    uint64_t sorted_count;
+    StorageTable files; /* all zero: the index has none */
     Str duplicate;     /* the row of a second entry with one key */
     EntrySum expected; /* of a check */
 } Build;
@@ -73,6 +77,7 @@ static Status sort_entries(Build *build, uint32_t count)
         columns[i] = (Vector){.type = sql_type(OID_BYTEA),
                               .phys = PHYS_STRING,
                               .values = i == ENTRY_KEY ? build->keys : build->values};
+    build->sorted_count += count;
     TRY(sorter_add(worker->ctx, build->sorter, &entries, sorted_by));
     if (spill_is_possible(worker->query) &&
         sorter_bytes(build->sorter) > spill_threshold(worker->query))
@@ -151,6 +156,15 @@ done:
     return st;
 }
 
+static Status fail_on_duplicate(Build *build, Str row_key)
+{
+    build->duplicate = row_key;
+    Status st = scan_table(build, blame_batch);
+
+    ASSERT(st != OK && "the duplicate's row is there");
+    return st;
+}
+
 typedef struct Entries {
     Build *build;
     EntryBatch batch;
@@ -167,11 +181,8 @@ static Status put_entries(void *arg)
     for (uint32_t i = 0; i < batch->count; i++) {
         TRY(index_put(&build->rows.writer, &build->rows.index, batch->keys[i], batch->values[i],
                       &exists));
-        if (!exists)
-            continue;
-        build->duplicate = batch->values[i];
-        TRY(scan_table(build, blame_batch));
-        ASSERT(false && "the duplicate's row is there");
+        if (exists)
+            TRY(fail_on_duplicate(build, batch->values[i]));
     }
 done:
     return st;
@@ -206,74 +217,63 @@ static Status write_entries(Build *build, const EntryBatch *batch)
     return st;
 }
 
-static Status write_tuples(Build *build, const Tuple *tuples, uint32_t count)
-{
-    const TupleField *fields = build->sorter->layout.fields;
-    EntryBatch *batch = &build->written;
+// --- entries in order ---------------------------------------------------------------------------
 
-    batch->count = count;
-    for (uint32_t i = 0; i < count; i++) {
-        batch->keys[i] = strview_str((const StrView *)(tuples[i] + fields[ENTRY_KEY].offset));
-        batch->values[i] = strview_str((const StrView *)(tuples[i] + fields[ENTRY_VALUE].offset));
-    }
-    return write_entries(build, batch);
-}
-
-static Status write_sorted(Build *build)
-{
-    Status st = OK;
-    Worker *worker = build->rows.writer.worker;
-    Sorter *sorter = build->sorter;
-    Tuple tuples[BATCH_ROWS_MAX];
-    uint32_t count = 0;
-    RunMerge *merge;
-
-    if (sorter->runs.count == 0) {
-        TRY(sorter_sort(worker->ctx, sorter));
-        for (uint64_t i = 0; i < sorter->count; i++) {
-            tuples[count++] = sorter->entries[i].tuple;
-            if (count < BATCH_ROWS_MAX && i + 1 < sorter->count)
-                continue;
-            TRY(write_tuples(build, tuples, count));
-            count = 0;
-        }
-        goto done;
-    }
-    TRY(sorter_spill(worker, sorter));
-    TRY(run_merge_open(worker->ctx, worker->scope, &sorter->layout, sorter->runs.data,
-                       sorter->runs.count, &merge));
-    do {
-        TRY(run_merge_next(worker->ctx, merge, tuples, BATCH_ROWS_MAX, &count));
-        TRY(write_tuples(build, tuples, count));
-    } while (count);
-done:
-    return st;
-}
-
-static Status build_by_sorting(Build *build)
+static Status sort_table(Build *build)
 {
     static const KeyColumn by_key = {.type = {.oid = OID_BYTEA, .typmod = -1}};
     static const SqlType types[ENTRY_COLUMNS] = {{OID_BYTEA, -1}, {OID_BYTEA, -1}};
     Status st = OK;
-    Scope *scope = build->rows.writer.worker->scope;
+    Worker *worker = build->rows.writer.worker;
+    Scope *scope = worker->scope;
+    Sorter *sorter = build->sorter = sorter_new(scope, &(SorterSpec){.types = types,
+                                                                     .columns_count = ENTRY_COLUMNS,
+                                                                     .keys = &by_key,
+                                                                     .keys_count = 1});
 
     build->keys = scope_new_array(scope, StrView, BATCH_ROWS_MAX);
     build->values = scope_new_array(scope, StrView, BATCH_ROWS_MAX);
     build->written.keys = scope_new_scratch(scope, Str, BATCH_ROWS_MAX);
     build->written.values = scope_new_scratch(scope, Str, BATCH_ROWS_MAX);
-    build->sorter = sorter_new(scope, &(SorterSpec){.types = types,
-                                                    .columns_count = ENTRY_COLUMNS,
-                                                    .keys = &by_key,
-                                                    .keys_count = 1});
+    strbuf_init_in(&build->last_key, scope);
     TRY(scan_table(build, sort_batch));
-    TRY(write_sorted(build));
-    if (index_is_checked_later(build->spec->index) && !build->spec->backfill)
-        TRY(scan_table(build, check_claims));
+    if (sorter->runs.count == 0)
+        return sorter_sort(worker->ctx, sorter);
+    TRY(sorter_spill(worker, sorter));
+    TRY(run_merge_open(worker->ctx, scope, &sorter->layout, sorter->runs.data, sorter->runs.count,
+                       &build->merge));
 done:
     return st;
 }
 
-// --- inverted indexes ---------------------------------------------------------------------------
+static Status next_sorted(Build *build)
+{
+    Status st = OK;
+    const Sorter *sorter = build->sorter;
+    const TupleField *fields = sorter->layout.fields;
+    EntryBatch *batch = &build->written;
+    Str before = strbuf_str(&build->last_key);
+    Tuple tuples[BATCH_ROWS_MAX];
+
+    batch->count = 0;
+    if (build->merge)
+        TRY(run_merge_next(build->rows.writer.worker->ctx, build->merge, tuples, BATCH_ROWS_MAX,
+                           &batch->count));
+    while (!build->merge && batch->count < BATCH_ROWS_MAX && build->sorted_at < sorter->count)
+        tuples[batch->count++] = sorter->entries[build->sorted_at++].tuple;
+    for (uint32_t i = 0; i < batch->count; before = batch->keys[i++]) {
+        batch->keys[i] = strview_str((const StrView *)(tuples[i] + fields[ENTRY_KEY].offset));
+        batch->values[i] = strview_str((const StrView *)(tuples[i] + fields[ENTRY_VALUE].offset));
+        if (build->spec->index->unique && str_equal(batch->keys[i], before))
+            TRY(fail_on_duplicate(build, batch->values[i]));
+    }
+    if (batch->count) {
+        strbuf_clear(&build->last_key);
+        strbuf_append_str(&build->last_key, before);
+    }
+done:
+    return st;
+}
 
 static Status next_inverted(Build *build)
 {
@@ -281,7 +281,6 @@ static Status next_inverted(Build *build)
     Worker *worker = build->rows.writer.worker;
     size_t bytes = 0;
 
-    scope_reset(worker->batch);
     TRY(inverted_sort_next(build->inverted, &build->written));
     for (uint32_t i = 0; worker->query->env->quota && i < build->written.count; i++)
         bytes += build->written.keys[i].len + build->written.values[i].len;
@@ -290,8 +289,17 @@ done:
     return st;
 }
 
+/* Into build->written, which is empty at the end. */
+static Status next_entries(Build *build)
+{
+    scope_reset(build->rows.writer.worker->batch);
+    return build->inverted ? next_inverted(build) : next_sorted(build);
+}
+
+// --- the first round ----------------------------------------------------------------------------
+
 /* Loads the entries at hand and the following ones, as far as the transaction can. */
-static Status load_inverted(void *arg)
+static Status load_entries(void *arg)
 {
     Status st = OK;
     Build *build = arg;
@@ -310,7 +318,7 @@ static Status load_inverted(void *arg)
         if (fit != LOAD_FITS)
             break;
         TRY(table_load_add(worker->ctx, load, &batch));
-        TRY(next_inverted(build));
+        TRY(next_entries(build));
     }
     TRY(table_load_finish(worker->ctx, load));
 done:
@@ -321,30 +329,38 @@ done:
 static bool wants_load(const Build *build)
 {
     uint64_t least = build->files.always ? 1 : MAX(build->files.group_rows / 2, 1u);
+    uint64_t count = build->inverted ? inverted_sort_count(build->inverted) : build->sorted_count;
 
-    return inverted_sort_count(build->inverted) >= least &&
+    return build->files.relation && count >= least &&
            query_has_fast_paths(build->rows.writer.worker->query);
 }
 
-static Status build_inverted(Build *build)
+static Status build_whole(Build *build)
 {
     Status st = OK;
     Worker *worker = build->rows.writer.worker;
+    const Index *index = build->spec->index;
     const Backfill *backfill = build->spec->backfill;
 
-    build->files = index_in_columns(worker->scope, catalog_storage(worker->query->env->catalog),
-                                    build->spec->table, build->spec->index);
-    TRY(inverted_sort_run(worker->query, build->spec, &build->inverted));
-    TRY(next_inverted(build));
+    if (index_has_files(index))
+        build->files = index_in_columns(worker->scope, catalog_storage(worker->query->env->catalog),
+                                    build->spec->table, index);
+    if (index_has_files(index) && index_is_inverted(index))
+        TRY(inverted_sort_run(worker->query, build->spec, &build->inverted));
+    else
+        TRY(sort_table(build));
+    TRY(next_entries(build));
     if (wants_load(build) && backfill)
-        TRY(backfill_write(worker->ctx, backfill->txns, &build->rows.writer.txn, load_inverted,
+        TRY(backfill_write(worker->ctx, backfill->txns, &build->rows.writer.txn, load_entries,
                            build));
     else if (wants_load(build))
-        TRY(load_inverted(build));
+        TRY(load_entries(build));
     while (build->written.count) {
         TRY(write_entries(build, &build->written));
-        TRY(next_inverted(build));
+        TRY(next_entries(build));
     }
+    if (index_is_checked_later(index) && !backfill)
+        TRY(scan_table(build, check_claims));
 done:
     return st;
 }
@@ -541,7 +557,7 @@ Status index_build(Ctx *ctx, Scope *scope, const ExecEnv *env, const IndexBuild 
         TRY(backfill_round(spec->backfill, &build->rows.writer, &build->rows.scan, remove_changed,
                            add_changed, build));
     } else {
-        TRY(index_has_files(spec->index) ? build_inverted(build) : build_by_sorting(build));
+        TRY(build_whole(build));
     }
 done:
     scope_close(own);

@@ -27,8 +27,8 @@
 #define POLL_NS          INT64_C(2000000)
 /* A segment is written again when one in so many of its rows is new. */
 #define NEW_SHARE        8
-/* The same for index entries. New ones fall into all segments, so each move rewrites the index. */
-#define ENTRIES_SHARE    2
+/* The same for an inverted index, where the entries of one row fall into all segments. */
+#define POSTINGS_SHARE   2
 /* A table this many times smaller than a row group stays as rows, whatever is asked for. */
 #define SMALL_SHARE      8
 /* The same for eager moves, which rest this many times as long as they took. */
@@ -127,6 +127,11 @@ static Status write_batch(Ctx *ctx, Move *move, RosWriter *writer, const Batch *
         FAIL(ctx, E_ADMIN_SHUTDOWN, "the database is being closed");
 done:
     return st;
+}
+
+static uint32_t new_share(const RowSchema *schema)
+{
+    return schema_is_of_postings(schema) ? POSTINGS_SHARE : NEW_SHARE;
 }
 
 static bool moves_entries(const Move *move)
@@ -322,7 +327,7 @@ static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
     Segment segment = move->old->segments[at];
     const RosFile *file = segment.file;
     bool fresh = segment.since > move->snapshot.read_ts; /* a load that it does not see */
-    uint32_t share = moves_entries(move) ? ENTRIES_SHARE : NEW_SHARE;
+    uint32_t share = new_share(relation_schema(move->table.relation));
     uint64_t enough = MAX(move->group_rows, file ? file->rows_count / share : 0);
     News news;
 
@@ -530,10 +535,11 @@ static uint64_t due_versions(Storage *storage, RelationId relation)
 {
     Manifest *manifest = storage_manifest(storage);
     const RosTable *table = manifest_table(manifest, relation);
-    uint64_t entries = table && ros_table_has_entries(table) ? table->rows_count : 0;
+    const RowSchema *schema = table ? ros_table_entries_schema(table) : NULL;
+    uint64_t versions = schema ? table->rows_count / new_share(schema) / 2 : 0;
 
     manifest_unref(manifest);
-    return MAX(entries / ENTRIES_SHARE / 2, storage->options.group_rows);
+    return MAX(versions, storage->options.group_rows);
 }
 
 void storage_note_unmoved(Storage *storage, RelationId relation, uint64_t versions, Timestamp ts)

@@ -12,25 +12,29 @@
 #define VALUE_COLUMN    1u
 #define ENTRIES_COLUMNS 2u
 
-StorageTable entries_in_columns(Scope *scope, RelationId relation)
+StorageTable entries_in_columns(Scope *scope, RelationId relation, bool is_inverted)
 {
     static const Str name = {"value", sizeof "value" - 1};
-    static const RowColumn column = {.column_id = ENTRIES_COLUMN_ID, .type = {OID_BYTEA, -1}};
-    static const RowSchema schema = {.columns_count = 1, .columns = &column};
-    static const RowSchema *const schemas[] = {&schema};
+    static const RowColumn columns[] = {{.column_id = ENTRIES_COLUMN_ID, .type = {OID_BYTEA, -1}},
+                                        {.column_id = POSTINGS_COLUMN_ID, .type = {OID_BYTEA, -1}}};
+    static const RowSchema ordered = {.columns_count = 1, .columns = &columns[0]};
+    static const RowSchema inverted = {.columns_count = 1, .columns = &columns[1]};
+    static const RowSchema *const schemas[] = {&ordered, &inverted};
     Relation *layout = scope_new(scope, Relation);
 
-    *layout = (Relation){.id = relation, .schemas = schemas, .schemas_count = 1};
+    *layout = (Relation){.id = relation, .schemas = &schemas[is_inverted], .schemas_count = 1};
     return (StorageTable){.relation = layout, .names = &name};
 }
 
-bool ros_table_has_entries(const RosTable *table)
+const RowSchema *ros_table_entries_schema(const RosTable *table)
 {
     for (uint32_t i = 0; i < table->segments_count; i++) {
-        if (table->segments[i].file)
-            return schema_is_of_entries(&table->segments[i].file->schema);
+        const RosFile *file = table->segments[i].file;
+
+        if (file)
+            return schema_is_of_entries(&file->schema) ? &file->schema : NULL;
     }
-    return false;
+    return NULL;
 }
 
 // --- values -------------------------------------------------------------------------------------
@@ -105,8 +109,7 @@ static inline bool decode_value(Str key, Str stored, Str *out)
     return true;
 }
 
-/* Replaces the stored values by those of the entries. */
-static Status decode_values(Ctx *ctx, const RosFile *file, const EntryBatch *entries)
+Status entries_decode(Ctx *ctx, const RosFile *file, const EntryBatch *entries)
 {
     for (uint32_t i = 0; i < entries->count; i++) {
         if (!decode_value(entries->keys[i], entries->values[i], &entries->values[i]))
@@ -164,7 +167,7 @@ bool entries_find_range(const RosFile *file, const KeyRange *range, uint32_t *lo
     if (!range->has_high || (group + 1 < file->groups_count &&
                              str_compare(range->high, file->groups[group + 1].first_key) > 0))
         return false;
-    const Chunk *keys = ros_file_peek(file, group, ROS_KEY_COLUMN);
+    const Chunk *keys = ros_file_is_cached(file, group, VALUE_COLUMN) ? ros_file_peek(file, group, ROS_KEY_COLUMN) : NULL;
     if (!keys)
         return false;
     uint32_t first = bisect(keys, range->low, 0, keys->rows_count);
@@ -193,12 +196,11 @@ done:
 Status entries_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *values)
 {
     Status st = OK;
-    EntryBatch entries = {keys ? keys : scope_new_array(scope, Str, from->count), values,
-                          from->count};
+    EntryBatch entries = {keys, values, from->count};
 
-    TRY(read_column(ctx, scope, from, ROS_KEY_COLUMN, entries.keys));
+    TRY(read_column(ctx, scope, from, ROS_KEY_COLUMN, keys));
     TRY(read_column(ctx, scope, from, VALUE_COLUMN, values));
-    TRY(decode_values(ctx, from->file, &entries));
+    TRY(entries_decode(ctx, from->file, &entries));
 done:
     return st;
 }
@@ -306,7 +308,7 @@ Status entry_reader_read(Ctx *ctx, Scope *scope, EntryReader *reader, uint32_t f
         for (uint32_t i = 0; i < count; i++)
             to[i] = chunk_string(&chunk, first + i);
     }
-    TRY(decode_values(ctx, reader->file, out));
+    TRY(entries_decode(ctx, reader->file, out));
 done:
     return st;
 }

@@ -2,7 +2,8 @@
 //
 // Files of index entries, whose values are plain bytes instead of encoded rows. Beside the key they
 // have one column. A value that ends its key is stored there as its length, so the keys' prefix
-// encoding is all that a posting list takes. Such files get no row files. Any thread.
+// encoding is all that a posting list takes. The files of an ordered index get row files, which
+// hold the stored values as they are. Any thread.
 #ifndef DBASPOT_STORAGE_ROS_ENTRIES_H
 #define DBASPOT_STORAGE_ROS_ENTRIES_H
 
@@ -10,18 +11,26 @@
 #include "storage/ros/rows.h"
 #include "storage/storage.h"
 
-/* No table has a column with this id. */
-#define ENTRIES_COLUMN_ID (INT32_MAX - 2u)
+/* No table has a column with one of these ids: that of an inverted index, and of an ordered one. */
+#define POSTINGS_COLUMN_ID (INT32_MAX - 2u)
+#define ENTRIES_COLUMN_ID  (INT32_MAX - 3u)
 
-static inline bool schema_is_of_entries(const RowSchema *schema)
+static inline bool schema_is_of_postings(const RowSchema *schema)
 {
-    return schema->columns_count == 1 && schema->columns[0].column_id == ENTRIES_COLUMN_ID;
+    return schema->columns_count == 1 && schema->columns[0].column_id == POSTINGS_COLUMN_ID;
 }
 
-/* False for a table without files. */
-bool ros_table_has_entries(const RosTable *table);
+/* Of either kind. */
+static inline bool schema_is_of_entries(const RowSchema *schema)
+{
+    return schema_is_of_postings(schema) ||
+           (schema->columns_count == 1 && schema->columns[0].column_id == ENTRIES_COLUMN_ID);
+}
+
+/* The schema of a table's files if they hold entries; else NULL. */
+const RowSchema *ros_table_entries_schema(const RosTable *table);
 /* The layout of a relation of entries, in `scope`. */
-StorageTable entries_in_columns(Scope *scope, RelationId relation);
+StorageTable entries_in_columns(Scope *scope, RelationId relation, bool is_inverted);
 
 /* Entries in key order. */
 typedef struct EntryBatch {
@@ -33,10 +42,12 @@ typedef struct EntryBatch {
 Status entries_encode(Ctx *ctx, Scope *scope, const EntryBatch *entries, Batch *out);
 
 /* The file's rows [*low, *high) of a range that is likely to be short, as a term's is. False: that
-   takes ros_file_find, since the range crosses row groups or its keys are not in the cache. */
+   takes ros_file_find, since the range crosses row groups or the group is not in the cache. */
 bool entries_find_range(const RosFile *file, const KeyRange *range, uint32_t *low, uint32_t *high);
 
-/* Any rows of a row group, in `scope`. `keys` may be NULL. */
+/* Replaces the values, as a file has stored them, by those of the entries. */
+Status entries_decode(Ctx *ctx, const RosFile *file, const EntryBatch *entries);
+/* Any rows of a row group, in `scope`. */
 Status entries_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *values);
 
 /* Reads ascending runs of rows: from the cache if it has or admits the chunks, else by decoding

@@ -327,7 +327,7 @@ Status ros_file_use(Ctx *ctx, RosFile *file, ChunkUse use, const Chunk **out)
         TRY(file_wait_leave_loop(ctx));
     if (verdict == CACHE_ADMITS)
         TRY(column_cache_pin(ctx, cache, slot, load_chunk, &load, out));
-    else if (verdict == CACHE_IS_FULL && use.is_lookup && !schema_is_of_entries(&file->schema))
+    else if (verdict == CACHE_IS_FULL && use.is_lookup && !schema_is_of_postings(&file->schema))
         row_file_note_page_read(file);
 done:
     return st;

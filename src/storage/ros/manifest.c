@@ -204,7 +204,7 @@ static void put_file(StrBuf *out, const RosFile *file)
 
 void ros_table_encode(StrBuf *out, const RosTable *table)
 {
-    put_u32(out, ros_table_has_entries(table) ? ENTRIES_FORMAT : TABLE_FORMAT);
+    put_u32(out, ros_table_entries_schema(table) ? ENTRIES_FORMAT : TABLE_FORMAT);
     put_u32(out, table->segments_count);
     put_u64(out, table->loaded_ts);
     for (uint32_t i = 0; i < table->segments_count; i++) {

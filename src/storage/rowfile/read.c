@@ -315,6 +315,37 @@ done:
     return end_reading(ctx, &self, st);
 }
 
+Status row_file_find_range(Ctx *ctx, RosFile *file, const KeyRange *range, uint32_t rows[2],
+                           bool *is_answered)
+{
+    Status st = OK;
+    Str ends[] = {range->low, range->high};
+    uint32_t block = UINT32_MAX;
+    Reader self;
+    bool is_exact;
+
+    *is_answered = false;
+    if (!row_file_exists(file) || !range->has_high)
+        return OK;
+    uint32_t group = ros_file_group_of_key(file, range->low);
+    if (group == UINT32_MAX || group != ros_file_group_of_key(file, range->high) ||
+        ros_file_is_cached(file, group, ROS_KEY_COLUMN) || atomic_load(&file->dense[group].known))
+        return OK;
+    TRY(begin_reading(ctx, &self, file, group));
+    for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
+        uint32_t before = block;
+
+        block = block_of_key(self.directory, ends[i]);
+        if (block != before)
+            TRY(read_block(ctx, &self, block));
+        rows[i] = file->groups[group].first_row + self.first_row +
+                  find_in_block(&self, ends[i], &is_exact);
+    }
+    *is_answered = true;
+done:
+    return end_reading(ctx, &self, st);
+}
+
 /* --- by row number -------------------------------------------------------------------------- */
 
 static uint32_t block_of_row(const Directory *directory, uint32_t row)

@@ -27,6 +27,10 @@ typedef struct RowFound {
 
 /* With a scope, it also reads the row into it. */
 Status row_file_find(Ctx *ctx, Scope *scope, RosFile *file, uint32_t group, Str key, RowFound *out);
+/* The file's first rows whose keys are not below the range's two ends. It answers only for a range
+   within one row group whose keys are not at hand, mostly by one read. */
+Status row_file_find_range(Ctx *ctx, RosFile *file, const KeyRange *range, uint32_t rows[2],
+                           bool *is_answered);
 /* As table_file_rows. */
 Status row_file_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows,
                      bool *is_answered);

@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "storage/ros/entries.h"
 #include "storage/row.h"
 
 #define STEP_ROWS        512u
@@ -35,7 +36,7 @@ typedef struct Writer {
     const RowFileWrite *spec;
     Scope *scope;
     Str dictionary;
-    DictionaryPacker *packer; /* NULL before the first row */
+    DictionaryPacker *packer; /* NULL before the first row, and for index entries */
     StrBuf packed;
     /* What is not yet in the file, and how much is. */
     StrBuf out;
@@ -146,7 +147,8 @@ static Status add_row(Ctx *ctx, Writer *self, Str key, Str row)
     if (self->rows_count && str_compare(key, strbuf_str(&self->last_key)) <= 0)
         FAIL(ctx, E_DATA_CORRUPTED, "the keys of a column file do not ascend");
     strbuf_clear(&self->packed);
-    bool is_packed = row.len <= ROW_BYTES_MAX && dictionary_pack(self->packer, row, &self->packed);
+    bool is_packed = self->packer && row.len <= ROW_BYTES_MAX &&
+                     dictionary_pack(self->packer, row, &self->packed);
     if (is_packed)
         row = strbuf_str(&self->packed);
     if (block_bytes(1, key.len + row.len, 0) >= BLOCK_BYTES_MAX) {
@@ -241,6 +243,18 @@ done:
     return st;
 }
 
+/* Their values are too short to be compressed. */
+static Status add_entries(Ctx *ctx, Writer *self, const Vector *columns, uint32_t count)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < count; i++)
+        TRY(add_row(ctx, self, strview_str(&vector_at(&columns[ROS_KEY_COLUMN], StrView, i)),
+                    strview_str(&vector_at(&columns[1], StrView, i))));
+done:
+    return st;
+}
+
 static Status add_group(Ctx *ctx, Writer *self, uint32_t group)
 {
     Status st = OK;
@@ -265,7 +279,8 @@ static Status add_group(Ctx *ctx, Writer *self, uint32_t group)
             FAIL(ctx, E_QUERY_CANCELED, "the column file has been replaced");
         for (uint32_t i = 0; i < columns_count; i++)
             TRY(ros_stream_read(ctx, &streams[i], self->rows_count, count, &columns[i]));
-        TRY(add_rows(ctx, self, columns, count, &rows));
+        TRY(schema_is_of_entries(&file->schema) ? add_entries(ctx, self, columns, count)
+                                                : add_rows(ctx, self, columns, count, &rows));
     }
     end_block(self);
     add_directory(self, group);

@@ -4,6 +4,7 @@
 // tier 5. The first that has a version at or below read_ts has the newest one (TABLE-1), so the
 // search ends there, also at a tombstone. Any thread.
 #include "storage/overflow/overflow.h"
+#include "storage/ros/entries.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/table/stored_keys.h"
 #include "storage/table/table_int.h"
@@ -75,6 +76,10 @@ static Status get_from_file(Ctx *ctx, Scope *scope, RosFile *file, Str key, Str 
     if (stored.is_answered) {
         *found = stored.is_exact;
         *row = stored.bytes;
+        if (*found && schema_is_of_entries(&file->schema)) {
+            key = str_copy(scope, key); /* the value may be a part of it */
+            TRY(entries_decode(ctx, file, &(EntryBatch){&key, row, 1}));
+        }
         goto done;
     }
     TRY(ros_file_find(ctx, file, key, &at, found));

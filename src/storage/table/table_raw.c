@@ -2,6 +2,7 @@
 //
 // Rows as bytes: raw scans, and rows of tier 5 put together again as the rows they were, for those
 // who ask by key. One thread a scan.
+#include "base/scratch.h"
 #include "storage/overflow/overflow.h"
 #include "storage/ros/entries.h"
 #include "storage/sharded/remote_table.h"
@@ -57,12 +58,18 @@ Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, 
 {
     Status st = OK;
     bool is_answered = false;
+    bool has_entries = schema_is_of_entries(&from->file->schema);
 
-    if (schema_is_of_entries(&from->file->schema))
-        return entries_read(ctx, scope, from, keys, rows);
+    if (has_entries && !keys)
+        keys = scope_new_scratch(scope, Str, from->count);
     if (table_prefers_row_file(from->file, from->group, NULL, from->count))
-        st = row_file_read(ctx, scope, from, keys, rows, &is_answered);
-    return st != OK || is_answered ? st : encode_file_rows(ctx, scope, from, keys, rows);
+        TRY(row_file_read(ctx, scope, from, keys, rows, &is_answered));
+    if (!has_entries)
+        return is_answered ? OK : encode_file_rows(ctx, scope, from, keys, rows);
+    TRY(is_answered ? entries_decode(ctx, from->file, &(EntryBatch){keys, rows, from->count})
+                    : entries_read(ctx, scope, from, keys, rows));
+done:
+    return st;
 }
 
 /* --- raw scans ------------------------------------------------------------------------------ */
@@ -139,7 +146,7 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
     scan->relation = relation;
     scan->overflow_rows = overflow_may_exist(relation);
     const RosTable *table = snapshot_table(snapshot, relation);
-    if (table && !descending && ros_table_has_entries(table)) {
+    if (table && !descending && ros_table_entries_schema(table)) {
         Status st = find_plain_entries(ctx, scan, table, range);
         if (st != OK || scan->is_plain)
             return st;
@@ -171,7 +178,9 @@ done:
 /* The step's places that new rows do not take, as the file has them, as bytes. */
 static Status copy_file_rows(Ctx *ctx, RawScan *scan, const WalkRows *step, Str *keys, Str *rows)
 {
-    if (!step->file_rows && schema_is_of_entries(&step->file->schema))
+    bool is_probe = step->few && !schema_is_of_postings(&step->file->schema);
+
+    if (!step->file_rows && !is_probe && schema_is_of_entries(&step->file->schema))
         return read_entry_runs(ctx, scan, step, keys, rows);
     uint32_t *places = scope_new_array(scan->copies, uint32_t, step->count);
     FileRows from = {step->file, step->group, places, step->count, step->few};
@@ -195,6 +204,8 @@ static Status next_plain_entries(Ctx *ctx, RawScan *scan, const EntryBatch *out)
     TRY(entry_reader_read(ctx, scan->copies, scan->entries, first, out));
     scan->next_row += out->count;
     snapshot_count(scan->snapshot, COUNT_FILES, out->count);
+    if (scan->snapshot->spot)
+        spot_note_entries(scan->snapshot, out->keys, out->values, out->count);
 done:
     return st;
 }
@@ -231,6 +242,8 @@ Status table_raw_scan_next(Ctx *ctx, RawScan *scan, Str *keys, Str *values, uint
         keys[step.new_at[i]] = step.new_keys[i];
         values[step.new_at[i]] = step.new_rows[i];
     }
+    if (scan->snapshot->spot && schema_is_of_entries(&step.file->schema))
+        spot_note_entries(scan->snapshot, keys, values, step.count);
 done:
     if (st == OK && scan->overflow_rows) {
         OverflowReader reader = {scan->snapshot, scan->relation, NULL};

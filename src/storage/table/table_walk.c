@@ -189,11 +189,18 @@ static bool goes_by_group(const TableWalk *walk)
 static Status find_file_rows(Ctx *ctx, TableWalk *walk)
 {
     Status st = OK;
-    bool exact;
+    uint32_t rows[2];
+    bool exact, is_answered;
 
     if (schema_is_of_entries(&walk->file->schema) &&
         entries_find_range(walk->file, &walk->range, &walk->low, &walk->high))
         return OK;
+    TRY(row_file_find_range(ctx, walk->file, &walk->range, rows, &is_answered));
+    if (is_answered) {
+        walk->low = rows[0];
+        walk->high = rows[1];
+        return OK;
+    }
     TRY(ros_file_find(ctx, walk->file, walk->range.low, &walk->low, &exact));
     walk->high = walk->file->rows_count;
     if (walk->range.has_high)
