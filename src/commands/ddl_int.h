@@ -30,7 +30,6 @@ typedef struct Ddl {
     struct Alteration *alteration; /* NULL unless work on rows is pending (table/alter_int.h) */
 } Ddl;
 
-/* For a command that is no DDL statement, such as VACUUM. */
 void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env);
 
 typedef ARRAY(Str) StrList;
