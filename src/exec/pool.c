@@ -479,3 +479,27 @@ void pool_task_finish(WorkerPool *pool, PoolTask *task)
     if (!withdrawn)
         event_wait(&task->done);
 }
+
+/* Such a task may outlive its statement, so it names none for a crash report. */
+static void *start_lent_task(void *pool, void (*fn)(void *arg), void *arg)
+{
+    PoolTask *task = mem_alloc(sizeof *task);
+
+    *task = (PoolTask){.fn = fn, .arg = arg, .account = cpu_share_current()};
+    event_init(&task->done);
+    enqueue(pool, task);
+    return task;
+}
+
+static void finish_lent_task(void *pool, void *task)
+{
+    pool_task_finish(pool, task);
+    mem_free(task);
+}
+
+TaskRunner pool_task_runner(const ExecEnv *env)
+{
+    uint32_t tasks_max = env->pool && env->threads ? env->threads - 1 : 0;
+
+    return (TaskRunner){start_lent_task, finish_lent_task, env->pool, tasks_max};
+}

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_EXEC_POOL_H
 #define DBASPOT_EXEC_POOL_H
 
+#include "base/task_runner.h"
 #include "exec/exec.h"
 #include "os/thread.h"
 
@@ -30,6 +31,9 @@ bool pool_has_this_thread(void);
 void pool_set_waiting(bool waits);
 /* Takes the task back if it has not begun, else waits for its end. */
 void pool_task_finish(WorkerPool *pool, PoolTask *task);
+
+/* For a lower layer: the threads that the environment allows besides the calling one. */
+TaskRunner pool_task_runner(const ExecEnv *env);
 
 /* Another reference, which exec_pool_close gives up. */
 WorkerPool *pool_share(WorkerPool *pool);

@@ -36,7 +36,7 @@ BUGS = {
     "file-not-synced": (
         "rows count in a file of columns that may be lost",
         "src/storage/ros/writer.c",
-        "    TRY(file_sync(ctx, writer->file));\n", ""),
+        "    writer->sync_status = file_sync(&writer->sync_ctx, writer->unsynced);\n", ""),
     "name-not-synced": (
         "the file's name may be lost",
         "src/storage/ros/writer.c",

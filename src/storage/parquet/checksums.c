@@ -18,16 +18,16 @@
 #define CRC_DIGITS    8
 #define BATCH_ROWS    1024u
 
-void checksums_add(ParquetWriter *writer)
+void checksums_add(ParquetWriter *writer, Str bytes)
 {
-    for (size_t done = 0, count; done < writer->out.len; done += count) {
+    for (size_t done = 0, count; done < bytes.len; done += count) {
         uint64_t within = (writer->at + done) % BLOCK_BYTES;
 
         if (within == 0)
-            array_push(writer->scope, &writer->checksums, 0);
-        count = MIN(writer->out.len - done, BLOCK_BYTES - within);
+            array_push(writer->appended, &writer->checksums, 0);
+        count = MIN(bytes.len - done, BLOCK_BYTES - within);
         uint32_t *crc = &array_last(&writer->checksums);
-        *crc = crc32c(*crc, writer->out.ptr + done, count);
+        *crc = crc32c(*crc, bytes.ptr + done, count);
     }
 }
 

@@ -159,8 +159,10 @@ VECTORIZED static void write_block(StrBuf *out, const int64_t *deltas, uint32_t 
         widths[block] = (uint8_t)bits_width(bits);
     }
     strbuf_append(out, widths, sizeof widths);
-    for (uint32_t i = 0; i * each < count; i++)
-        bits_pack(out, above + i * each, each, widths[i]);
+    for (uint32_t i = 0; i * each < count; i++) {
+        if (widths[i])
+            bits_pack(out, above + i * each, each, widths[i]);
+    }
 }
 
 void delta_write(StrBuf *out, const int64_t *values, uint32_t count, bool narrow)

@@ -13,9 +13,9 @@
 #define SLOTS_MAX  (2 * PARQUET_DICTIONARY_BYTES / 4)
 static_assert((SLOTS_MAX & (SLOTS_MAX - 1)) == 0, "slots are chosen by a mask");
 
-static uint64_t hash_value(const Leaf *leaf, const void *value)
+static ALWAYS_INLINE uint64_t hash_value(Physical physical, const Leaf *leaf, const void *value)
 {
-    switch (leaf->physical) {
+    switch (physical) {
     case PHYSICAL_BYTES:
         if (((const StrView *)value)->len > STRVIEW_INLINE_MAX)
             return hash_str(strview_str(value));
@@ -28,9 +28,10 @@ static uint64_t hash_value(const Leaf *leaf, const void *value)
     }
 }
 
-static bool same_value(const Leaf *leaf, const void *a, const void *b)
+static ALWAYS_INLINE bool same_value(Physical physical, const Leaf *leaf, const void *a,
+                                     const void *b)
 {
-    switch (leaf->physical) {
+    switch (physical) {
     case PHYSICAL_BYTES: return strview_equal(a, b);
     case PHYSICAL_INT32:
     case PHYSICAL_FLOAT: return load_u32(a) == load_u32(b);
@@ -41,18 +42,18 @@ static bool same_value(const Leaf *leaf, const void *a, const void *b)
 }
 
 /* False if the dictionary is full. */
-static bool find_code(DictionaryBuilder *dictionary, const Leaf *leaf, const void *value,
-                      uint32_t *code)
+static ALWAYS_INLINE bool find_code(DictionaryBuilder *dictionary, Physical physical,
+                                    const Leaf *leaf, const void *value, uint32_t *code)
 {
-    uint32_t slot = (uint32_t)hash_value(leaf, value) & dictionary->mask;
+    uint32_t slot = (uint32_t)hash_value(physical, leaf, value) & dictionary->mask;
 
     for (; dictionary->slots[slot]; slot = (slot + 1) & dictionary->mask) {
         *code = dictionary->slots[slot] - 1;
-        if (same_value(leaf, dictionary->values[*code], value))
+        if (same_value(physical, leaf, dictionary->values[*code], value))
             return true;
     }
     uint64_t bytes = leaf->width;
-    if (leaf->physical == PHYSICAL_BYTES)
+    if (physical == PHYSICAL_BYTES)
         bytes = 4 + (uint64_t)((const StrView *)value)->len;
     if (dictionary->bytes + bytes > PARQUET_DICTIONARY_BYTES)
         return false;
@@ -64,14 +65,14 @@ static bool find_code(DictionaryBuilder *dictionary, const Leaf *leaf, const voi
 }
 
 /* No more slots than the values may need: they are cleared for each column chunk. */
-static void clear(ParquetWriter *writer, uint32_t values)
+static void clear(ColumnEncoder *encoder, uint32_t values)
 {
-    DictionaryBuilder *dictionary = &writer->dictionary;
+    DictionaryBuilder *dictionary = &encoder->dictionary;
     uint32_t slots = 2;
 
     if (dictionary->slots == NULL) {
-        dictionary->slots = scope_new_array(writer->scope, uint32_t, SLOTS_MAX);
-        dictionary->values = scope_new_array(writer->scope, const void *, VALUES_MAX);
+        dictionary->slots = scope_new_array(encoder->scope, uint32_t, SLOTS_MAX);
+        dictionary->values = scope_new_array(encoder->scope, const void *, VALUES_MAX);
     }
     while (slots < SLOTS_MAX && slots / 2 < values)
         slots *= 2;
@@ -80,28 +81,58 @@ static void clear(ParquetWriter *writer, uint32_t values)
     dictionary->count = dictionary->bytes = 0;
 }
 
-Status dictionary_build(Ctx *ctx, ParquetWriter *writer, uint32_t column, uint32_t **codes)
+/* Inlined for each physical type. False if the dictionary is full. */
+static ALWAYS_INLINE bool find_codes(ColumnEncoder *encoder, Physical physical, uint32_t *to)
 {
-    Status st = OK;
-    const Leaf *leaf = &writer->leaves[column];
-    const ColumnBuffer *buffer = &writer->columns[column];
-    void *memory;
+    const Leaf *leaf = encoder->leaf;
+    const ColumnBuffer *column = encoder->column;
+    DictionaryBuilder dictionary = encoder->dictionary;
+    size_t size = leaf_value_bytes(leaf);
+    uint32_t code = 0;
 
-    *codes = NULL;
-    if (leaf->physical == PHYSICAL_BOOLEAN || buffer->count == 0)
-        return OK;
-    clear(writer, buffer->count);
-    TRY(scope_alloc_data(ctx, writer->group, buffer->count * sizeof(uint32_t), &memory));
-    uint32_t *to = memory;
-    for (uint32_t i = 0; i < buffer->pages.count; i++) {
-        const PageValues *page = &buffer->pages.data[i];
-        const char *value = page->values;
-        for (uint32_t at = 0; at < page->count; at++, value += leaf_value_bytes(leaf)) {
-            if (!find_code(&writer->dictionary, leaf, value, to++))
-                goto done;
+    for (uint32_t i = 0; i < column->pages.count; i++) {
+        const char *value = column->pages.data[i].values;
+        uint32_t count = column->pages.data[i].count;
+
+        if (count && memcmp(value, value + size, (count - 1) * size) == 0) { /* one value */
+            if (!find_code(&dictionary, physical, leaf, value, &code))
+                return false;
+            for (uint32_t at = 0; at < count; at++)
+                *to++ = code;
+            continue;
+        }
+        for (uint32_t at = 0; at < count; at++, value += size) {
+            if (!find_code(&dictionary, physical, leaf, value, &code))
+                return false;
+            *to++ = code;
         }
     }
-    *codes = memory;
+    encoder->dictionary = dictionary;
+    return true;
+}
+
+Status dictionary_build(Ctx *ctx, ColumnEncoder *encoder, uint32_t **codes)
+{
+    Status st = OK;
+    uint32_t count = encoder->column->count;
+    void *memory;
+    bool fits;
+
+    *codes = NULL;
+    if (encoder->leaf->physical == PHYSICAL_BOOLEAN || count == 0)
+        return OK;
+    clear(encoder, count);
+    TRY(scope_alloc_data(ctx, encoder->scratch, count * sizeof(uint32_t), &memory));
+    switch (encoder->leaf->physical) {
+    case PHYSICAL_BYTES: fits = find_codes(encoder, PHYSICAL_BYTES, memory); break;
+    case PHYSICAL_INT32:
+    case PHYSICAL_FLOAT: fits = find_codes(encoder, PHYSICAL_INT32, memory); break;
+    case PHYSICAL_INT64:
+    case PHYSICAL_DOUBLE: fits = find_codes(encoder, PHYSICAL_INT64, memory); break;
+    default: fits = find_codes(encoder, PHYSICAL_FIXED, memory); break;
+    }
+    if (fits)
+        *codes = memory;
 done:
     return st;
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A gathered column becomes a column chunk: the smallest of its encodings is chosen by looking at
-// all values, then its pages are written, each with its place and bounds for the page index. Called
-// by the writer when a row group is full.
+// all values, then its pages are written, each with its place and bounds for the page index. Any
+// thread, with an encoder of its own.
 #include "storage/parquet/bloom.h"
 #include "storage/parquet/delta.h"
 #include "storage/parquet/thrift.h"
@@ -15,6 +15,10 @@
 /* The same for compression in a table's file, which scans would otherwise undo for nothing. */
 #define PACKED_PERCENT_MAX 90
 #define SAMPLED_PAGES_MIN  8
+/* The sizes of encodings are estimated from about so many pages. */
+#define ESTIMATED_PAGES    4u
+/* The cost of an encoding that cannot be used. */
+#define COST_NONE          (UINT64_MAX / 4)
 
 /* ---- choosing ---- */
 
@@ -32,7 +36,7 @@ static uint64_t delta_cost(const Leaf *leaf, const PageValues *page)
                         ((const int32_t *)page->values)[i - 1];
             else if (__builtin_sub_overflow(((const int64_t *)page->values)[i],
                                             ((const int64_t *)page->values)[i - 1], &delta))
-                return UINT64_MAX / 4;
+                return COST_NONE;
             min = MIN(min, delta);
             max = MAX(max, delta);
         }
@@ -41,14 +45,21 @@ static uint64_t delta_cost(const Leaf *leaf, const PageValues *page)
     return bits / 8;
 }
 
-static uint32_t shared_prefix(Str a, Str b)
+/* The number of bytes that two strings begin with alike. */
+static inline uint32_t shared_prefix(const StrView *a, const StrView *b)
 {
-    size_t length = MIN(a.len, b.len);
-    size_t at = 0;
+    const char *x = strview_bytes(a), *y = strview_bytes(b);
+    uint32_t length = MIN(a->len, b->len), last = MAX(length, 8u) - 8;
 
-    while (at < length && a.ptr[at] == b.ptr[at])
-        at++;
-    return (uint32_t)at;
+    /* Even a shorter string has eight bytes to read, in its view. The last word may overlap. */
+    for (uint32_t at = 0;; at = MIN(at + 8, last)) {
+        uint64_t difference = load_u64(x + at) ^ load_u64(y + at);
+
+        if (difference)
+            return MIN(at + (uint32_t)__builtin_ctzll(difference) / 8, length);
+        if (at == last)
+            return length;
+    }
 }
 
 /* About the bytes that strings take without what they share with the one before. */
@@ -58,8 +69,7 @@ static uint64_t prefix_cost(const PageValues *page)
     uint64_t bytes = 0;
 
     for (uint32_t i = 0; i < page->count; i++) {
-        uint32_t shared =
-            i ? shared_prefix(strview_str(&values[i - 1]), strview_str(&values[i])) : 0;
+        uint32_t shared = i ? shared_prefix(&values[i - 1], &values[i]) : 0;
         bytes += 1 + values[i].len - shared;
     }
     return bytes;
@@ -80,28 +90,40 @@ static uint32_t code_width(const DictionaryBuilder *dictionary)
     return MAX(bits_width(dictionary->count - 1), 1U);
 }
 
-static Encoding choose_encoding(const ParquetWriter *writer, uint32_t column, bool has_codes)
+/* The distance between sampled pages; 1 if those would have too few of the values. */
+static uint32_t estimation_step(const ColumnBuffer *column)
 {
-    const Leaf *leaf = &writer->leaves[column];
-    const ColumnBuffer *buffer = &writer->columns[column];
-    uint64_t plain = 0, delta = 0;
-    uint64_t coded = has_codes ? writer->dictionary.bytes +
-                                     (uint64_t)buffer->count * code_width(&writer->dictionary) / 8
-                               : UINT64_MAX / 8;
+    uint32_t step = MAX(column->pages.count / ESTIMATED_PAGES, 1u);
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < column->pages.count; i += step)
+        count += column->pages.data[i].count;
+    return 2 * count * step < column->count ? 1 : step;
+}
+
+static Encoding choose_encoding(const ColumnEncoder *encoder, bool has_codes)
+{
+    const Leaf *leaf = encoder->leaf;
+    const ColumnBuffer *column = encoder->column;
+    bool is_integer = leaf->physical == PHYSICAL_INT32 || leaf->physical == PHYSICAL_INT64;
+    bool has_prefixes = leaf->physical == PHYSICAL_BYTES && !encoder->writer->avoids_prefixes;
+    uint64_t plain = 0, delta = is_integer || has_prefixes ? 0 : COST_NONE, sampled = 0;
+    uint64_t coded = has_codes ? encoder->dictionary.bytes +
+                                     (uint64_t)column->count * code_width(&encoder->dictionary) / 8
+                               : COST_NONE;
+    uint32_t step = estimation_step(column);
     Encoding best = ENCODING_PLAIN;
 
-    for (uint32_t i = 0; i < buffer->pages.count; i++) {
-        const PageValues *page = &buffer->pages.data[i];
+    for (uint32_t i = 0; i < column->pages.count; i += step) {
+        const PageValues *page = &column->pages.data[i];
+
+        sampled += page->count;
         plain += plain_cost(leaf, page);
-        if (delta > coded)
-            continue; /* it has lost already */
-        if (leaf->physical == PHYSICAL_INT32 || leaf->physical == PHYSICAL_INT64)
-            delta += delta_cost(leaf, page);
-        else if (leaf->physical == PHYSICAL_BYTES && !writer->avoids_prefixes)
-            delta += prefix_cost(page);
-        else
-            delta = UINT64_MAX / 4;
+        if (delta < COST_NONE)
+            delta += is_integer ? delta_cost(leaf, page) : prefix_cost(page);
     }
+    if (has_codes)
+        coded = coded * sampled / column->count;
     uint64_t least = plain / 100 * GAIN_PERCENT_MAX;
     if (coded < least) {
         least = coded;
@@ -113,6 +135,20 @@ static Encoding choose_encoding(const ParquetWriter *writer, uint32_t column, bo
 }
 
 /* ---- encoding ---- */
+
+/* Memory for one page, which the column's next page uses again. */
+static Status reserve_numbers(Ctx *ctx, ColumnEncoder *encoder, size_t count, int64_t **out)
+{
+    Status st = OK;
+
+    if (count > encoder->numbers_count) {
+        TRY(scope_alloc_data(ctx, encoder->scratch, count * sizeof **out, &encoder->numbers));
+        encoder->numbers_count = count;
+    }
+    *out = encoder->numbers;
+done:
+    return st;
+}
 
 /* Levels of `width` bits, behind their length. */
 static void write_runs(StrBuf *out, const uint32_t *levels, uint32_t count, uint32_t width)
@@ -126,33 +162,53 @@ static void write_runs(StrBuf *out, const uint32_t *levels, uint32_t count, uint
     memcpy(out->ptr + start, &length, sizeof length);
 }
 
-static Status write_levels(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf,
+/* The levels of so many rows without a NULL: one run of ones. */
+static void write_no_nulls(StrBuf *out, uint32_t count)
+{
+    size_t start = out->len;
+    uint32_t length = 0;
+
+    strbuf_append(out, &length, sizeof length);
+    varint_write(out, (uint64_t)count << 1);
+    strbuf_append_char(out, 1);
+    length = (uint32_t)(out->len - start - sizeof length);
+    memcpy(out->ptr + start, &length, sizeof length);
+}
+
+static Status write_levels(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf,
                            const PageValues *page)
 {
     Status st = OK;
     uint32_t count = page_values_count(leaf, page);
-    void *memory;
+    int64_t *memory;
 
     if (leaf->value_level == 0)
         return OK;
-    TRY(scope_alloc_data(ctx, writer->group, count * sizeof(uint32_t), &memory));
-    uint32_t *levels = memory;
+    if (!leaf->is_list && page->count == page->rows) {
+        write_no_nulls(&encoder->page, count);
+        return OK;
+    }
+    TRY(reserve_numbers(ctx, encoder, count, &memory));
+    uint32_t *levels = (uint32_t *)memory;
     for (uint32_t i = 0; leaf->is_list && i < count; i++)
         levels[i] = page->entries.data[i].repetition;
     if (leaf->is_list)
-        write_runs(&writer->page, levels, count, 1);
+        write_runs(&encoder->page, levels, count, 1);
     for (uint32_t i = 0; i < count; i++)
         levels[i] =
             leaf->is_list ? page->entries.data[i].definition : bitmap_get(page->validity, i);
-    write_runs(&writer->page, levels, count, bits_width(leaf->value_level));
+    write_runs(&encoder->page, levels, count, bits_width(leaf->value_level));
 done:
     return st;
 }
 
 static void write_string(StrBuf *out, const StrView *value)
 {
-    strbuf_append(out, &value->len, sizeof value->len);
-    strbuf_append(out, strview_bytes(value), value->len);
+    char *to = strbuf_reserve(out, sizeof value->len + value->len);
+
+    memcpy(to, &value->len, sizeof value->len);
+    copy_bytes(to + sizeof value->len, strview_bytes(value), value->len);
+    out->len += sizeof value->len + value->len;
 }
 
 static void write_plain(StrBuf *out, const Leaf *leaf, const PageValues *page)
@@ -173,68 +229,73 @@ static void write_plain(StrBuf *out, const Leaf *leaf, const PageValues *page)
     }
 }
 
-static Status write_delta(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf, const PageValues *page)
+static Status write_delta(Ctx *ctx, ColumnEncoder *encoder, const PageValues *page)
 {
     Status st = OK;
-    void *wide = page->values;
+    bool is_narrow = encoder->leaf->width == 4;
+    int64_t *wide = page->values;
 
-    if (leaf->width == 4) {
-        TRY(scope_alloc_data(ctx, writer->group, page->count * sizeof(int64_t), &wide));
-        for (uint32_t i = 0; i < page->count; i++)
-            ((int64_t *)wide)[i] = ((const int32_t *)page->values)[i];
+    if (is_narrow) {
+        TRY(reserve_numbers(ctx, encoder, page->count, &wide));
+        for (uint32_t i = 0, count = page->count; i < count; i++)
+            wide[i] = ((const int32_t *)page->values)[i];
     }
-    delta_write(&writer->page, wide, page->count, leaf->width == 4);
+    delta_write(&encoder->page, wide, page->count, is_narrow);
 done:
     return st;
 }
 
 /* Lengths of prefixes, lengths of suffixes, suffixes. */
-static Status write_prefixed(Ctx *ctx, ParquetWriter *writer, const PageValues *page)
+static Status write_prefixed(Ctx *ctx, ColumnEncoder *encoder, const PageValues *page)
 {
     Status st = OK;
     const StrView *values = page->values;
-    void *memory;
+    uint32_t count = page->count;
+    size_t bytes = 0;
+    int64_t *prefixes;
 
-    TRY(scope_alloc_data(ctx, writer->group, 2 * page->count * sizeof(int64_t), &memory));
-    int64_t *prefixes = memory;
-    int64_t *suffixes = prefixes + page->count;
-    for (uint32_t i = 0; i < page->count; i++) {
-        prefixes[i] = i ? shared_prefix(strview_str(&values[i - 1]), strview_str(&values[i])) : 0;
+    TRY(reserve_numbers(ctx, encoder, 2 * (size_t)count, &prefixes));
+    int64_t *suffixes = prefixes + count;
+    for (uint32_t i = 0; i < count; i++) {
+        prefixes[i] = i ? shared_prefix(&values[i - 1], &values[i]) : 0;
         suffixes[i] = values[i].len - prefixes[i];
+        bytes += (size_t)suffixes[i];
     }
-    delta_write(&writer->page, prefixes, page->count, true);
-    delta_write(&writer->page, suffixes, page->count, true);
-    for (uint32_t i = 0; i < page->count; i++)
-        strbuf_append(&writer->page, strview_bytes(&values[i]) + prefixes[i], (size_t)suffixes[i]);
+    delta_write(&encoder->page, prefixes, count, true);
+    delta_write(&encoder->page, suffixes, count, true);
+    char *to = strbuf_reserve(&encoder->page, bytes + 1);
+    for (uint32_t i = 0; i < count; to += suffixes[i++])
+        copy_bytes(to, strview_bytes(&values[i]) + prefixes[i], (size_t)suffixes[i]);
+    encoder->page.len += bytes;
 done:
     return st;
 }
 
-static Status write_values(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf, Encoding encoding,
+static Status write_values(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf, Encoding encoding,
                            const PageValues *page, const uint32_t *codes)
 {
-    StrBuf *out = &writer->page;
+    StrBuf *out = &encoder->page;
 
     switch (encoding) {
     case ENCODING_RLE_DICTIONARY: {
-        uint32_t width = code_width(&writer->dictionary);
+        uint32_t width = code_width(&encoder->dictionary);
         strbuf_append_char(out, (char)width);
         rle_write(out, codes, page->count, width);
         return OK;
     }
-    case ENCODING_DELTA_BINARY: return write_delta(ctx, writer, leaf, page);
-    case ENCODING_DELTA_BYTES: return write_prefixed(ctx, writer, page);
+    case ENCODING_DELTA_BINARY: return write_delta(ctx, encoder, page);
+    case ENCODING_DELTA_BYTES: return write_prefixed(ctx, encoder, page);
     default: write_plain(out, leaf, page); return OK;
     }
 }
 
-/* Into writer->page. */
-static Status encode_page(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf, Encoding encoding,
+/* Into encoder->page. */
+static Status encode_page(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf, Encoding encoding,
                           const PageValues *page, const uint32_t *codes)
 {
-    strbuf_clear(&writer->page);
-    Status st = write_levels(ctx, writer, leaf, page);
-    return st == OK ? write_values(ctx, writer, leaf, encoding, page, codes) : st;
+    strbuf_clear(&encoder->page);
+    Status st = write_levels(ctx, encoder, leaf, page);
+    return st == OK ? write_values(ctx, encoder, leaf, encoding, page, codes) : st;
 }
 
 /* ---- pages ---- */
@@ -260,62 +321,60 @@ static void write_header(StrBuf *out, int type, Str plain, Str packed, uint32_t 
     thrift_write_stop(out);
 }
 
-static Status pack_page(Ctx *ctx, ParquetWriter *writer, Compression compression, Str *out)
+static Status pack_page(Ctx *ctx, ColumnEncoder *encoder, Compression compression, Str *out)
 {
-    Str plain = *out = strbuf_str(&writer->page);
+    Str plain = *out = strbuf_str(&encoder->page);
 
     if (plain.len > INT32_MAX)
         return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED,
                            "a page of a Parquet file is longer than 2 GiB");
     if (compression == COMPRESSION_NONE)
         return OK;
-    char *to = strbuf_reserve(&writer->packed, compress_bound(compression, plain.len));
+    char *to = strbuf_reserve(&encoder->packed, compress_bound(compression, plain.len));
     out->ptr = to;
-    return compress_block(ctx, compression, writer->options.level, plain, to, &out->len);
+    return compress_block(ctx, compression, encoder->writer->options.level, plain, to, &out->len);
 }
 
-/* Compresses writer->page and appends it with its header. */
-static Status write_page(Ctx *ctx, ParquetWriter *writer, int type, uint32_t values, int encoding,
+/* Compresses encoder->page and appends it with its header. */
+static Status write_page(Ctx *ctx, ColumnEncoder *encoder, int type, uint32_t values, int encoding,
                          WrittenChunk *chunk)
 {
     Status st = OK;
-    Str plain = strbuf_str(&writer->page), packed;
-    uint64_t start = writer_position(writer);
+    Str plain = strbuf_str(&encoder->page), packed;
+    uint64_t start = encoder->column->encoded.len;
 
-    TRY(pack_page(ctx, writer, (Compression)chunk->compression, &packed));
-    write_header(&writer->out, type, plain, packed, values, encoding);
-    uint64_t header_bytes = writer_position(writer) - start;
-    strbuf_append_str(&writer->out, packed);
+    TRY(pack_page(ctx, encoder, (Compression)chunk->compression, &packed));
+    write_header(&encoder->column->encoded, type, plain, packed, values, encoding);
+    uint64_t header_bytes = encoder->column->encoded.len - start;
+    strbuf_append_str(&encoder->column->encoded, packed);
     chunk->bytes += header_bytes + packed.len;
     chunk->plain_bytes += header_bytes + plain.len;
-    TRY(writer_flush(ctx, writer, false));
 done:
     return st;
 }
 
-/* Into writer->page. */
-static void encode_dictionary(ParquetWriter *writer, const Leaf *leaf)
+/* Into encoder->page. */
+static void encode_dictionary(ColumnEncoder *encoder, const Leaf *leaf)
 {
-    const DictionaryBuilder *dictionary = &writer->dictionary;
+    const DictionaryBuilder *dictionary = &encoder->dictionary;
 
-    strbuf_clear(&writer->page);
+    strbuf_clear(&encoder->page);
     for (uint32_t i = 0; i < dictionary->count; i++) {
         if (leaf->physical == PHYSICAL_BYTES)
-            write_string(&writer->page, dictionary->values[i]);
+            write_string(&encoder->page, dictionary->values[i]);
         else
-            strbuf_append(&writer->page, dictionary->values[i], leaf->width);
+            strbuf_append(&encoder->page, dictionary->values[i], leaf->width);
     }
 }
 
-static Status write_dictionary(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf,
+static Status write_dictionary(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf,
                                WrittenChunk *chunk)
 {
-    const DictionaryBuilder *dictionary = &writer->dictionary;
+    const DictionaryBuilder *dictionary = &encoder->dictionary;
 
-    encode_dictionary(writer, leaf);
-    chunk->dictionary_offset = writer_position(writer);
+    encode_dictionary(encoder, leaf);
     chunk->distinct_count = dictionary->count;
-    return write_page(ctx, writer, PAGE_DICTIONARY, dictionary->count, ENCODING_PLAIN, chunk);
+    return write_page(ctx, encoder, PAGE_DICTIONARY, dictionary->count, ENCODING_PLAIN, chunk);
 }
 
 /* ---- the page index ---- */
@@ -323,8 +382,6 @@ static Status write_dictionary(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf
 typedef struct IndexBuilder {
     uint32_t pages_count;
     bool whole; /* each page has bounds or only NULLs */
-    uint32_t first_row;
-    StrBuf locations;
     StrBuf nulls;
     StrBuf mins;
     StrBuf maxs;
@@ -332,16 +389,10 @@ typedef struct IndexBuilder {
 } IndexBuilder;
 
 static void index_page(IndexBuilder *index, Scope *scope, const Leaf *leaf, const PageValues *page,
-                       const Extent *extent, uint64_t offset, uint64_t end)
+                       const Extent *extent)
 {
-    int last = 0;
     Bound min = {0}, max = {0};
 
-    thrift_write_int(&index->locations, &last, 1, THRIFT_I64, (int64_t)offset);
-    thrift_write_int(&index->locations, &last, 2, THRIFT_I32, (int64_t)(end - offset));
-    thrift_write_int(&index->locations, &last, 3, THRIFT_I64, index->first_row);
-    thrift_write_stop(&index->locations);
-    index->first_row += page->rows;
     index->pages_count++;
     if (leaf->is_list || (page->count && !extent_bounds(scope, leaf, extent, &min, &max)))
         index->whole = false;
@@ -357,13 +408,7 @@ static void end_index(IndexBuilder *index, Scope *scope, WrittenChunk *chunk)
     int last = 0;
 
     strbuf_init(&out);
-    thrift_write_list(&out, &last, 1, THRIFT_STRUCT, index->pages_count);
-    strbuf_append_str(&out, strbuf_str(&index->locations));
-    thrift_write_stop(&out);
-    chunk->locations = str_copy(scope, strbuf_str(&out));
     if (index->whole) {
-        strbuf_clear(&out);
-        last = 0;
         thrift_write_list(&out, &last, 1, THRIFT_TRUE, index->pages_count);
         strbuf_append_str(&out, strbuf_str(&index->nulls));
         thrift_write_list(&out, &last, 2, THRIFT_BINARY, index->pages_count);
@@ -377,7 +422,6 @@ static void end_index(IndexBuilder *index, Scope *scope, WrittenChunk *chunk)
         chunk->bounds = str_copy(scope, strbuf_str(&out));
     }
     strbuf_free(&out);
-    strbuf_free(&index->locations);
     strbuf_free(&index->nulls);
     strbuf_free(&index->mins);
     strbuf_free(&index->maxs);
@@ -387,52 +431,64 @@ static void end_index(IndexBuilder *index, Scope *scope, WrittenChunk *chunk)
 /* ---- the column ---- */
 
 /* Each distinct value once where the dictionary has them. */
-static Status write_bloom(Ctx *ctx, ParquetWriter *writer, uint32_t column, bool has_codes,
-                          WrittenChunk *chunk)
+static Status write_bloom(Ctx *ctx, ColumnEncoder *encoder, bool has_codes, WrittenChunk *chunk)
 {
     Status st = OK;
-    const Leaf *leaf = &writer->leaves[column];
-    const ColumnBuffer *buffer = &writer->columns[column];
-    uint32_t count = has_codes ? writer->dictionary.count : buffer->count;
+    const Leaf *leaf = encoder->leaf;
+    const ColumnBuffer *buffer = encoder->column;
+    uint32_t count = has_codes ? encoder->dictionary.count : buffer->count;
     uint32_t at = 0;
     void *memory;
 
-    TRY(scope_alloc_data(ctx, writer->group, count * sizeof(uint64_t), &memory));
+    TRY(scope_alloc_data(ctx, encoder->scratch, count * sizeof(uint64_t), &memory));
     uint64_t *hashes = memory;
     for (; has_codes && at < count; at++)
-        hashes[at] = bloom_hash(leaf, writer->dictionary.values[at]);
+        hashes[at] = bloom_hash(leaf, encoder->dictionary.values[at]);
     for (uint32_t i = 0; !has_codes && i < buffer->pages.count; i++) {
         const char *value = buffer->pages.data[i].values;
         for (uint32_t j = 0; j < buffer->pages.data[i].count; j++, value += leaf_value_bytes(leaf))
             hashes[at++] = bloom_hash(leaf, value);
     }
-    chunk->bloom_offset = writer_position(writer);
-    bloom_write(&writer->out, hashes, count);
-    chunk->bloom_bytes = (uint32_t)(writer_position(writer) - chunk->bloom_offset);
-    TRY(writer_flush(ctx, writer, false));
+    chunk->bloom_offset = encoder->column->encoded.len;
+    bloom_write(&encoder->column->encoded, hashes, count);
+    chunk->bloom_bytes = (uint32_t)(encoder->column->encoded.len - chunk->bloom_offset);
 done:
     return st;
 }
 
-static Status write_pages(Ctx *ctx, ParquetWriter *writer, uint32_t column, const uint32_t *codes,
+/* The keys of a table's file ascend bytewise, so the ends of a page are its bounds. */
+static Extent page_extent(const ColumnEncoder *encoder, const PageValues *page)
+{
+    const ParquetWriter *writer = encoder->writer;
+    const Leaf *leaf = encoder->leaf;
+    const StrView *keys = page->values;
+
+    if (leaf != writer->leaves || !writer->options.lossless || !writer->options.sorted_columns ||
+        leaf->type.oid != OID_BYTEA || page->count == 0)
+        return extent_of(leaf, page->values, page->count);
+    return extent_of(leaf, (StrView[]){keys[0], keys[page->count - 1]}, 2);
+}
+
+static Status write_pages(Ctx *ctx, ColumnEncoder *encoder, const uint32_t *codes,
                           WrittenChunk *chunk)
 {
     Status st = OK;
-    const Leaf *leaf = &writer->leaves[column];
-    const ColumnBuffer *buffer = &writer->columns[column];
-    bool omits_bounds = writer->omits_uuid_bounds && leaf->logical == LOGICAL_UUID;
+    const Leaf *leaf = encoder->leaf;
+    const ColumnBuffer *buffer = encoder->column;
+    bool omits_bounds = encoder->writer->omits_uuid_bounds && leaf->logical == LOGICAL_UUID;
     IndexBuilder index = {.whole = !omits_bounds};
     Extent all = {0};
 
-    chunk->offset = writer_position(writer);
+    chunk->offset = encoder->column->encoded.len;
     for (uint32_t i = 0; i < buffer->pages.count; i++) {
-        const PageValues *page = &buffer->pages.data[i];
-        uint64_t offset = writer_position(writer);
-        Extent extent = extent_of(leaf, page->values, page->count);
-        TRY(encode_page(ctx, writer, leaf, (Encoding)chunk->encoding, page, codes));
+        PageValues *page = &buffer->pages.data[i];
+        Extent extent = page_extent(encoder, page);
+        page->offset = encoder->column->encoded.len;
+        TRY(encode_page(ctx, encoder, leaf, (Encoding)chunk->encoding, page, codes));
         uint32_t values = page_values_count(leaf, page);
-        TRY(write_page(ctx, writer, PAGE_DATA, values, chunk->encoding, chunk));
-        index_page(&index, writer->group, leaf, page, &extent, offset, writer_position(writer));
+        TRY(write_page(ctx, encoder, PAGE_DATA, values, chunk->encoding, chunk));
+        page->bytes = encoder->column->encoded.len - page->offset;
+        index_page(&index, encoder->scratch, leaf, page, &extent);
         extent_join(leaf, &all, &extent);
         chunk->values_count += values;
         chunk->nulls_count += values - page->count;
@@ -441,38 +497,39 @@ static Status write_pages(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
     chunk->nans_count = all.nans_count;
     /* Bounds would leave out NaN, and DuckDB 1.5 would skip the group although NaN matches. */
     chunk->has_bounds = !omits_bounds && all.nans_count == 0 &&
-                        extent_bounds(writer->scope, leaf, &all, &chunk->min, &chunk->max);
+                        extent_bounds(encoder->scope, leaf, &all, &chunk->min, &chunk->max);
 done:
-    end_index(&index, writer->scope, chunk);
+    end_index(&index, encoder->scope, chunk);
     return st;
 }
 
 /* Packed numbers rarely compress further. The middle page stands for all, and texts are always
    compressed, since one page says little about the others. */
-static Status choose_compression(Ctx *ctx, ParquetWriter *writer, uint32_t column,
-                                 const uint32_t *codes, WrittenChunk *chunk)
+static Status choose_compression(Ctx *ctx, ColumnEncoder *encoder, const uint32_t *codes,
+                                 WrittenChunk *chunk)
 {
     Status st = OK;
-    const Leaf *leaf = &writer->leaves[column];
-    const ColumnBuffer *buffer = &writer->columns[column];
+    const Leaf *leaf = encoder->leaf;
+    const ColumnBuffer *buffer = encoder->column;
     bool is_coded = chunk->encoding == ENCODING_RLE_DICTIONARY;
     uint32_t count = buffer->pages.count;
     Str packed;
 
-    chunk->compression = (uint8_t)writer->options.compression;
-    if (!writer->options.lossless || writer->options.compression == COMPRESSION_NONE ||
-        count < SAMPLED_PAGES_MIN || (leaf->physical == PHYSICAL_BYTES && !is_coded))
+    chunk->compression = (uint8_t)encoder->writer->options.compression;
+    if (!encoder->writer->options.lossless ||
+        encoder->writer->options.compression == COMPRESSION_NONE || count < SAMPLED_PAGES_MIN ||
+        (leaf->physical == PHYSICAL_BYTES && !is_coded))
         goto done;
     for (uint32_t i = 0; codes && i < count / 2; i++)
         codes += buffer->pages.data[i].count;
-    TRY(encode_page(ctx, writer, leaf, (Encoding)chunk->encoding, &buffer->pages.data[count / 2],
+    TRY(encode_page(ctx, encoder, leaf, (Encoding)chunk->encoding, &buffer->pages.data[count / 2],
                     codes));
-    TRY(pack_page(ctx, writer, writer->options.compression, &packed));
-    uint64_t plain_bytes = writer->page.len * count, packed_bytes = packed.len * count;
+    TRY(pack_page(ctx, encoder, encoder->writer->options.compression, &packed));
+    uint64_t plain_bytes = encoder->page.len * count, packed_bytes = packed.len * count;
     if (is_coded) {
-        encode_dictionary(writer, leaf);
-        TRY(pack_page(ctx, writer, writer->options.compression, &packed));
-        plain_bytes += writer->page.len;
+        encode_dictionary(encoder, leaf);
+        TRY(pack_page(ctx, encoder, encoder->writer->options.compression, &packed));
+        plain_bytes += encoder->page.len;
         packed_bytes += packed.len;
     }
     if (100 * packed_bytes > PACKED_PERCENT_MAX * plain_bytes)
@@ -481,20 +538,26 @@ done:
     return st;
 }
 
-Status column_write(Ctx *ctx, ParquetWriter *writer, uint32_t column, WrittenChunk *out)
+Status column_encode(Ctx *ctx, ColumnEncoder *encoder, uint32_t at, ColumnBuffer *column)
 {
     Status st = OK;
-    const Leaf *leaf = &writer->leaves[column];
+    const Leaf *leaf = &encoder->writer->leaves[at];
+    WrittenChunk *chunk = column->chunk;
     uint32_t *codes;
 
-    TRY(dictionary_build(ctx, writer, column, &codes));
-    out->encoding = (uint8_t)choose_encoding(writer, column, codes != NULL);
-    TRY(choose_compression(ctx, writer, column, codes, out));
-    if (out->encoding == ENCODING_RLE_DICTIONARY)
-        TRY(write_dictionary(ctx, writer, leaf, out));
-    TRY(write_pages(ctx, writer, column, codes, out));
-    if (writer->options.columns[column].bloom && bloom_can_hash(leaf))
-        TRY(write_bloom(ctx, writer, column, codes != NULL, out));
+    encoder->leaf = leaf;
+    encoder->column = column;
+    encoder->numbers = NULL;
+    encoder->numbers_count = 0;
+    TRY(dictionary_build(ctx, encoder, &codes));
+    chunk->encoding = (uint8_t)choose_encoding(encoder, codes != NULL);
+    TRY(choose_compression(ctx, encoder, codes, chunk));
+    if (chunk->encoding == ENCODING_RLE_DICTIONARY)
+        TRY(write_dictionary(ctx, encoder, leaf, chunk));
+    TRY(write_pages(ctx, encoder, codes, chunk));
+    if (encoder->writer->options.columns[at].bloom && bloom_can_hash(leaf))
+        TRY(write_bloom(ctx, encoder, codes != NULL, chunk));
 done:
+    scope_reset(encoder->scratch);
     return st;
 }

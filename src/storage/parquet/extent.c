@@ -49,22 +49,48 @@ static int compare_fixed(const Leaf *leaf, const uint8_t *a, const uint8_t *b)
     return memcmp(a, b, leaf->width);
 }
 
-static int compare_values(const Leaf *leaf, const void *a, const void *b)
+/* The first 12 bytes, padded with zeros, as a number in the same order. */
+static inline uint128_t head_of(const StrView *value)
 {
-    return leaf->physical == PHYSICAL_BYTES ? strview_compare(a, b) : compare_fixed(leaf, a, b);
+    const char *bytes = strview_bytes(value);
+
+    return (uint128_t)__builtin_bswap64(load_u64(bytes)) << 64 |
+           __builtin_bswap32(load_u32(bytes + 8));
 }
 
-static void extent_of_bytes(const Leaf *leaf, const void *values, uint32_t count, Extent *out)
+/* The strings of a page often begin alike, so the prefixes in their views would decide little. */
+static void extent_of_strings(const StrView *values, uint32_t count, Extent *out)
+{
+    const StrView *min = values, *max = values;
+    uint128_t min_head = head_of(values), max_head = min_head;
+
+    for (const StrView *at = values + 1; at < values + count; at++) {
+        uint128_t head = head_of(at);
+
+        if (head > max_head || (head == max_head && strview_compare(at, max) > 0)) {
+            max = at;
+            max_head = head;
+        } else if (head < min_head || (head == min_head && strview_compare(at, min) < 0)) {
+            min = at;
+            min_head = head;
+        }
+    }
+    memcpy(out->min, min, sizeof *min);
+    memcpy(out->max, max, sizeof *max);
+    out->has_bounds = true;
+}
+
+static void extent_of_fixed(const Leaf *leaf, const void *values, uint32_t count, Extent *out)
 {
     uint32_t size = leaf_value_bytes(leaf);
-    const char *at = values;
-    const char *min = at, *max = at;
+    const uint8_t *at = values;
+    const uint8_t *min = at, *max = at;
 
     for (uint32_t i = 1; i < count; i++) {
         at += size;
-        if (compare_values(leaf, at, max) > 0)
+        if (compare_fixed(leaf, at, max) > 0)
             max = at;
-        else if (compare_values(leaf, at, min) < 0)
+        else if (compare_fixed(leaf, at, min) < 0)
             min = at;
     }
     memcpy(out->min, min, size);
@@ -99,7 +125,8 @@ Extent extent_of(const Leaf *leaf, const void *values, uint32_t count)
         break;
     case PHYSICAL_FLOAT: EXTENT_FLOAT(float); break;
     case PHYSICAL_DOUBLE: EXTENT_FLOAT(double); break;
-    default: extent_of_bytes(leaf, values, count, out);
+    case PHYSICAL_BYTES: extent_of_strings(values, count, out); break;
+    default: extent_of_fixed(leaf, values, count, out);
     }
     return extent;
 }

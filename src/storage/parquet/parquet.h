@@ -10,6 +10,7 @@
 #define DBASPOT_STORAGE_PARQUET_PARQUET_H
 
 #include "base/compress.h"
+#include "base/task_runner.h"
 #include "os/file.h"
 #include "types/datum.h"
 
@@ -54,6 +55,9 @@ typedef struct ParquetWriterOptions {
        extreme timestamps then take forms that other readers show as text or bytes. Without it a
        value that Parquet's own type cannot say is E_FEATURE_NOT_SUPPORTED or a range error. */
     bool lossless;
+    /* Encodes and writes a row group while the next is gathered; a later call reports its errors.
+       The File must stay open until the writer is finished or its scope has ended. */
+    TaskRunner runner;
 } ParquetWriterOptions;
 
 typedef struct ParquetWriter ParquetWriter;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writing: batches are taken apart into columns, pages and values that are not NULL; a full row
-// group is encoded column by column (encode.c); the page index and the metadata come last. See
+// group is encoded column by column (row_group.c); the page index and the metadata come last. See
 // parquet.h for the contract.
 #include "storage/parquet/writer_int.h"
 
@@ -28,7 +28,6 @@ static void describe_columns(ParquetWriter *writer)
     strbuf_init(&types);
     strbuf_init(&names);
     writer->leaves = scope_new_array(writer->scope, Leaf, options->columns_count);
-    writer->columns = scope_new_array(writer->scope, ColumnBuffer, options->columns_count);
     for (uint32_t i = 0; i < options->columns_count; i++) {
         SqlType type = options->columns[i].type;
         columns[i] = options->columns[i];
@@ -54,8 +53,6 @@ static void free_buffers(void *arg)
     ParquetWriter *writer = arg;
 
     strbuf_free(&writer->out);
-    strbuf_free(&writer->page);
-    strbuf_free(&writer->packed);
 }
 
 Status parquet_writer_open(Ctx *ctx UNUSED, Scope *scope, File *file,
@@ -66,7 +63,6 @@ Status parquet_writer_open(Ctx *ctx UNUSED, Scope *scope, File *file,
     ASSERT(options->sorted_columns <= options->columns_count);
     writer->file = file;
     writer->scope = scope;
-    writer->group = scope_open(scope, "parquet row group");
     writer->options = *options;
     if (options->group_rows == 0)
         writer->options.group_rows = PARQUET_GROUP_ROWS;
@@ -74,6 +70,7 @@ Status parquet_writer_open(Ctx *ctx UNUSED, Scope *scope, File *file,
         writer->options.page_rows = PARQUET_PAGE_ROWS;
     scope_defer(scope, free_buffers, writer);
     describe_columns(writer);
+    row_groups_open(writer);
     strbuf_append_c(&writer->out, PARQUET_MAGIC);
     *out = writer;
     return OK;
@@ -86,24 +83,40 @@ void parquet_writer_set(ParquetWriter *writer, Str key, Str value)
     array_push(writer->scope, &writer->pairs, pair);
 }
 
-Status writer_flush(Ctx *ctx, ParquetWriter *writer, bool all)
+static Status write_bytes(Ctx *ctx, ParquetWriter *writer, Str bytes)
+{
+    if (writer->options.lossless)
+        checksums_add(writer, bytes);
+    Status st = file_write(ctx, writer->file, bytes.ptr, bytes.len, writer->at);
+    writer->at += bytes.len;
+    return st;
+}
+
+static Status flush(Ctx *ctx, ParquetWriter *writer)
+{
+    Status st = writer->out.len ? write_bytes(ctx, writer, strbuf_str(&writer->out)) : OK;
+
+    strbuf_clear(&writer->out);
+    return st;
+}
+
+Status writer_append(Ctx *ctx, ParquetWriter *writer, Str bytes)
 {
     Status st = OK;
 
-    if (writer->out.len < FLUSH_BYTES && !all)
-        return OK;
-    if (writer->options.lossless)
-        checksums_add(writer);
-    TRY(file_write(ctx, writer->file, writer->out.ptr, writer->out.len, writer->at));
-    writer->at += writer->out.len;
-    strbuf_clear(&writer->out);
+    if (writer->out.len + bytes.len > FLUSH_BYTES)
+        TRY(flush(ctx, writer));
+    if (bytes.len > FLUSH_BYTES)
+        TRY(write_bytes(ctx, writer, bytes));
+    else
+        strbuf_append_str(&writer->out, bytes);
 done:
     return st;
 }
 
 /* ---- gathering ---- */
 
-static Status copy_string(Ctx *ctx, ParquetWriter *writer, StrView *view)
+static inline Status copy_string(Ctx *ctx, ParquetWriter *writer, StrView *view)
 {
     Status st = OK;
     void *memory;
@@ -112,11 +125,11 @@ static Status copy_string(Ctx *ctx, ParquetWriter *writer, StrView *view)
         return OK;
     if (view->len > writer->strings_left) {
         size_t bytes = MAX((size_t)view->len, STRINGS_BYTES);
-        TRY(scope_alloc_data(ctx, writer->group, bytes, &memory));
+        TRY(scope_alloc_data(ctx, writer->group.scope, bytes, &memory));
         writer->strings = memory;
         writer->strings_left = bytes;
     }
-    memcpy(writer->strings, view->ptr, view->len);
+    copy_bytes(writer->strings, view->ptr, view->len);
     view->ptr = writer->strings;
     writer->strings += view->len;
     writer->strings_left -= view->len;
@@ -146,7 +159,7 @@ done:
 static Status refuse_value(Ctx *ctx, ParquetWriter *writer, uint32_t column)
 {
     const ParquetColumn *description = &writer->options.columns[column];
-    char *type = type_format(writer->group, description->type);
+    char *type = type_format(writer->group.scope, description->type);
     Status st = error_raise(ctx, E_NUMERIC_OUT_OF_RANGE,
                             "a value of column \"%.*s\" cannot be written as Parquet's %s",
                             (int)description->name.len, description->name.ptr, type);
@@ -190,7 +203,7 @@ static Status reserve_values(Ctx *ctx, ParquetWriter *writer, const Leaf *leaf, 
     if (count > UINT32_MAX / 2 - page->count)
         FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "a page of a Parquet file has too many values");
     uint32_t capacity = MAX(page->capacity * 2, page->count + count);
-    TRY(scope_alloc_data(ctx, writer->group, capacity * size, &grown));
+    TRY(scope_alloc_data(ctx, writer->group.scope, capacity * size, &grown));
     if (page->count)
         memcpy(grown, page->values, page->count * size);
     page->values = grown;
@@ -212,16 +225,16 @@ static Status put_values(Ctx *ctx, ParquetWriter *writer, uint32_t column, const
     if (leaf->form == FORM_TEXT) {
         TRY(take_texts(ctx, writer, v, rows, count, (StrView *)to));
     } else {
-        for (uint32_t i = 0; i < count; i++)
-            at[i] = vector_index(v, rows[i]);
-        pick_values(v, at, count, dense);
+        for (uint32_t i = 0; v->form != VECTOR_FLAT && i < count; i++)
+            at[i] = v->form == VECTOR_CONST ? 0 : v->indexes[rows[i]];
+        pick_values(v, v->form == VECTOR_FLAT ? rows : at, count, dense);
         if (!values_to_file(leaf, dense, count, writer->options.lossless, to))
             return refuse_value(ctx, writer, column);
         for (uint32_t i = 0; leaf_has_views(leaf) && i < count; i++)
             TRY(copy_string(ctx, writer, &((StrView *)to)[i]));
     }
     page->count += count;
-    writer->columns[column].count += count;
+    writer->group.columns[column].count += count;
 done:
     return st;
 }
@@ -234,6 +247,15 @@ static Status refuse_null(Ctx *ctx, const ParquetWriter *writer, uint32_t column
                        (int)name.len, name.ptr);
 }
 
+/* Adds so many rows that are not NULL to the page's validity. */
+static void mark_valid(PageValues *page, uint32_t rows)
+{
+    for (uint32_t count; rows; rows -= count, page->rows += count) {
+        count = MIN(rows, 64 - page->rows % 64);
+        page->validity[page->rows / 64] |= UINT64_MAX >> (64 - count) << page->rows % 64;
+    }
+}
+
 /* Rows [first, first + rows) <= TAKE_VALUES of a vector into a page. */
 static Status take_values(Ctx *ctx, ParquetWriter *writer, uint32_t column, const Vector *v,
                           uint32_t first, uint32_t rows, PageValues *page)
@@ -241,12 +263,13 @@ static Status take_values(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
     uint32_t at[TAKE_VALUES];
     uint32_t count = 0;
 
-    if (v->validity == NULL && page->rows % 64 == 0) { /* whole words of validity at once */
-        memset(page->validity + page->rows / 64, 0xff, rows / 64 * sizeof(uint64_t));
-        for (; count < rows / 64 * 64; count++)
+    if (v->validity == NULL) {
+        for (; count < rows; count++)
             at[count] = first + count;
+        mark_valid(page, rows);
+        return put_values(ctx, writer, column, v, at, count, page);
     }
-    for (uint32_t i = count; i < rows; i++) {
+    for (uint32_t i = 0; i < rows; i++) {
         bool valid = !vector_is_null(v, first + i);
         at[count] = first + i;
         count += valid;
@@ -277,18 +300,18 @@ static Status take_array(Ctx *ctx, ParquetWriter *writer, uint32_t column, Str b
              "arrays whose lower bound is not 1 cannot be written to Parquet files");
     if (array.count == 0) {
         ListEntry empty = {.definition = leaf->list_level};
-        array_push(writer->group, &page->entries, empty);
+        array_push(writer->group.scope, &page->entries, empty);
     }
     TRY(reserve_values(ctx, writer, leaf, page, array.count));
     for (uint32_t done = 0; done < array.count; done += TAKE_VALUES) {
         uint32_t count = 0;
-        Scope *scratch = scope_open(writer->group, "array");
+        Scope *scratch = scope_open(writer->group.scope, "array");
         vector_init_flat(&v, scratch, leaf->type, TAKE_VALUES);
         for (uint32_t i = done; i < MIN(done + TAKE_VALUES, array.count); i++) {
             Datum element = array_get(&array, i);
             ListEntry entry = {.definition = leaf->value_level - element.is_null,
                                .repetition = i > 0};
-            array_push(writer->group, &page->entries, entry);
+            array_push(writer->group.scope, &page->entries, entry);
             rows[count] = count;
             if (!element.is_null)
                 memcpy((char *)v.values + count++ * phys_size[v.phys], element.bytes,
@@ -311,7 +334,7 @@ static Status take_arrays(Ctx *ctx, ParquetWriter *writer, uint32_t column, cons
         if (!vector_is_null(v, row)) {
             TRY(take_array(ctx, writer, column, strview_str(&vector_at(v, StrView, row)), page));
         } else if (writer->leaves[column].list_level) {
-            array_push(writer->group, &page->entries, (ListEntry){0});
+            array_push(writer->group.scope, &page->entries, (ListEntry){0});
         } else {
             return refuse_null(ctx, writer, column);
         }
@@ -328,12 +351,32 @@ static Status add_page(Ctx *ctx, ParquetWriter *writer, uint32_t column)
     PageValues page = {0};
     void *validity;
 
-    TRY(scope_alloc_data(ctx, writer->group,
+    TRY(scope_alloc_data(ctx, writer->group.scope,
                          rows * (size_t)leaf_value_bytes(&writer->leaves[column]), &page.values));
-    TRY(scope_alloc_data(ctx, writer->group, words * sizeof(uint64_t), &validity));
+    TRY(scope_alloc_data(ctx, writer->group.scope, words * sizeof(uint64_t), &validity));
     memset(validity, 0, words * sizeof(uint64_t));
     page.validity = validity;
-    array_push(writer->group, &writer->columns[column].pages, page);
+    array_push(writer->group.scope, &writer->group.columns[column].pages, page);
+done:
+    return st;
+}
+
+/* Rows [first, first + rows) of a flat vector without NULLs, which need no picking. */
+static Status take_run(Ctx *ctx, ParquetWriter *writer, uint32_t column, const Vector *v,
+                       uint32_t first, uint32_t rows, PageValues *page)
+{
+    Status st = OK;
+    const Leaf *leaf = &writer->leaves[column];
+    const char *from = (const char *)v->values + (size_t)first * phys_size[v->phys];
+    char *to = (char *)page->values + (size_t)page->count * leaf_value_bytes(leaf);
+
+    if (!values_to_file(leaf, from, rows, writer->options.lossless, to))
+        return refuse_value(ctx, writer, column);
+    for (uint32_t i = 0; leaf_has_views(leaf) && i < rows; i++)
+        TRY(copy_string(ctx, writer, &((StrView *)to)[i]));
+    mark_valid(page, rows);
+    page->count += rows;
+    writer->group.columns[column].count += rows;
 done:
     return st;
 }
@@ -349,9 +392,13 @@ static Status take_rows(Ctx *ctx, ParquetWriter *writer, const Batch *batch, uin
         const Vector *v = &batch->columns[column];
         if (begins)
             TRY(add_page(ctx, writer, column));
-        PageValues *page = &array_last(&writer->columns[column].pages);
+        PageValues *page = &array_last(&writer->group.columns[column].pages);
         if (writer->leaves[column].is_list) {
             TRY(take_arrays(ctx, writer, column, v, first, rows, page));
+            continue;
+        }
+        if (v->form == VECTOR_FLAT && !v->validity && writer->leaves[column].form != FORM_TEXT) {
+            TRY(take_run(ctx, writer, column, v, first, rows, page));
             continue;
         }
         for (uint32_t done = 0; done < rows; done += TAKE_VALUES)
@@ -367,7 +414,7 @@ done:
    Files of tables keep their row groups whole. */
 static uint32_t rows_within_size(const ParquetWriter *writer)
 {
-    size_t bytes = scope_data_bytes(writer->group);
+    size_t bytes = scope_data_bytes(writer->group.scope);
 
     if (writer->options.lossless)
         return UINT32_MAX;
@@ -404,25 +451,6 @@ done:
 
 /* ---- ending ---- */
 
-Status parquet_writer_end_group(Ctx *ctx, ParquetWriter *writer)
-{
-    Status st = OK;
-    WrittenGroup group = {.rows = writer->rows};
-
-    if (writer->rows == 0)
-        return OK;
-    group.chunks = scope_new_array(writer->scope, WrittenChunk, writer->options.columns_count);
-    for (uint32_t column = 0; column < writer->options.columns_count; column++)
-        TRY(column_write(ctx, writer, column, &group.chunks[column]));
-    array_push(writer->scope, &writer->groups, group);
-    scope_reset(writer->group);
-    memset(writer->columns, 0, writer->options.columns_count * sizeof *writer->columns);
-    writer->strings_left = 0;
-    writer->rows = 0;
-done:
-    return st;
-}
-
 /* Bounds of all columns, then places of all pages: readers fetch each kind at once. */
 static void write_index(ParquetWriter *writer)
 {
@@ -445,8 +473,9 @@ Status parquet_writer_finish(Ctx *ctx, ParquetWriter *writer, uint64_t *file_byt
     Status st = OK;
 
     TRY(parquet_writer_end_group(ctx, writer));
+    TRY(row_group_await(ctx, writer));
     if (writer->options.lossless) {
-        TRY(writer_flush(ctx, writer, true));
+        TRY(flush(ctx, writer));
         checksums_store(writer);
     }
     size_t tail = writer->out.len;
@@ -458,7 +487,7 @@ Status parquet_writer_finish(Ctx *ctx, ParquetWriter *writer, uint64_t *file_byt
     strbuf_append_c(&writer->out, PARQUET_MAGIC);
     writer->tail.bytes = (uint32_t)(writer->out.len - tail);
     writer->tail.crc = crc32_of(0, writer->out.ptr + tail, writer->tail.bytes);
-    TRY(writer_flush(ctx, writer, true));
+    TRY(flush(ctx, writer));
     *file_bytes = writer->at;
 done:
     return st;

@@ -2,11 +2,12 @@
 //
 // The open writer. Rows are gathered page by page in the file's own form, NULLs left out; when a
 // row group is full each column is encoded and written. What the footer needs is kept till the end.
-// One thread a writer.
+// One thread a writer; row_group.c says what its tasks do.
 #ifndef DBASPOT_STORAGE_PARQUET_WRITER_INT_H
 #define DBASPOT_STORAGE_PARQUET_WRITER_INT_H
 
 #include "base/array.h"
+#include "storage/parquet/bits.h"
 #include "storage/parquet/parquet_int.h"
 
 /* Longer strings are cut in statistics and in the page index. */
@@ -26,6 +27,7 @@ typedef struct PageValues {
     uint32_t rows;
     uint64_t *validity; /* by row; not of lists */
     ARRAY(ListEntry) entries;
+    uint64_t offset, bytes; /* of the encoded page, within its chunk */
 } PageValues;
 
 /* Least and greatest value, as files have them; has_bounds false if there is none, or no order. */
@@ -40,8 +42,15 @@ typedef struct Extent {
 /* One row group of one column, as it is being gathered. */
 typedef struct ColumnBuffer {
     ARRAY(PageValues) pages;
-    uint32_t count; /* values that are not NULL */
+    uint32_t count;             /* values that are not NULL */
+    StrBuf encoded;             /* the chunk, until it is appended to the file */
+    struct WrittenChunk *chunk; /* until then its offsets count from the start of `encoded` */
 } ColumnBuffer;
+
+typedef struct RowGroup {
+    Scope *scope; /* of the values */
+    ColumnBuffer *columns;
+} RowGroup;
 
 /* A bound as it is written. */
 typedef struct Bound {
@@ -87,21 +96,43 @@ typedef struct DictionaryBuilder {
     uint32_t bytes; /* plain */
 } DictionaryBuilder;
 
-struct ParquetWriter {
-    File *file;
-    Scope *scope;
-    Scope *group; /* of the gathered rows */
-    ParquetWriterOptions options;
-    Leaf *leaves;
-    ColumnBuffer *columns;
-    uint32_t rows; /* gathered */
-    char *strings; /* free memory for strings */
-    size_t strings_left;
-    StrBuf out;  /* bytes that were not written yet */
-    uint64_t at; /* where they go */
+/* What one thread needs to encode one column after the other. */
+typedef struct ColumnEncoder {
+    ParquetWriter *writer;
+    Scope *scope;   /* until the file ends */
+    Scope *scratch; /* until the column ends */
+    const Leaf *leaf;
+    ColumnBuffer *column;
     StrBuf page;
     StrBuf packed;
     DictionaryBuilder dictionary;
+    void *numbers; /* in `scratch`, for the page at hand */
+    size_t numbers_count;
+    /* In the background. */
+    void *task;
+    Ctx ctx;
+    Status status;
+} ColumnEncoder;
+
+struct ParquetWriter {
+    File *file;
+    Scope *scope;
+    ParquetWriterOptions options;
+    Leaf *leaves;
+    RowGroup group; /* is being gathered */
+    uint32_t rows;  /* gathered */
+    char *strings;  /* free memory for strings */
+    size_t strings_left;
+    ColumnEncoder *encoders; /* the first is for the writer's thread, the others for tasks */
+    uint32_t encoders_count;
+    /* While `is_encoding`, tasks own `encoding`, `appended`, `out`, `at` and `checksums`. */
+    bool is_encoding;
+    RowGroup encoding;
+    _Atomic uint32_t columns_taken, columns_encoded;
+    _Atomic bool has_failed;
+    Scope *appended;
+    StrBuf out;  /* bytes that were not written yet */
+    uint64_t at; /* where they go */
     ARRAY(WrittenGroup) groups;
     ARRAY(ParquetPair) pairs;
     ARRAY(uint32_t) checksums; /* of the blocks that were written */
@@ -120,19 +151,41 @@ static inline uint64_t writer_position(const ParquetWriter *writer)
     return writer->at + writer->out.len;
 }
 
-/* Writes what is buffered, if it is much or `all`. */
-Status writer_flush(Ctx *ctx, ParquetWriter *writer, bool all);
+/* As memcpy, but without a call for the short strings that most columns have. */
+static inline void copy_bytes(char *to, const char *from, size_t count)
+{
+    if (count > 16) {
+        memcpy(to, from, count);
+    } else if (count >= 8) {
+        memcpy(to, from, 8);
+        memcpy(to + count - 8, from + count - 8, 8);
+    } else if (count >= 4) {
+        memcpy(to, from, 4);
+        memcpy(to + count - 4, from + count - 4, 4);
+    } else if (count) {
+        to[0] = from[0];
+        to[count / 2] = from[count / 2];
+        to[count - 1] = from[count - 1];
+    }
+}
 
-/* checksums.c: of `out`, before it is written; and into the metadata, once the body is written. */
-void checksums_add(ParquetWriter *writer);
+/* Adds bytes to the file; few are buffered. */
+Status writer_append(Ctx *ctx, ParquetWriter *writer, Str bytes);
+
+/* checksums.c: of the bytes that go to `at`; and into the metadata, once the body is written. */
+void checksums_add(ParquetWriter *writer, Str bytes);
 void checksums_store(ParquetWriter *writer);
 
-/* dictionary.c: the code of each value of a column, in the group's scope, and the dictionary in the
-   writer; *codes is NULL if there are too many distinct ones. */
-Status dictionary_build(Ctx *ctx, ParquetWriter *writer, uint32_t column, uint32_t **codes);
+/* row_group.c: sets up the groups and encoders; waits until all ended groups are appended. */
+void row_groups_open(ParquetWriter *writer);
+Status row_group_await(Ctx *ctx, ParquetWriter *writer);
 
-/* encode.c: the pages of a gathered column, its filter, its part of the page index. */
-Status column_write(Ctx *ctx, ParquetWriter *writer, uint32_t column, WrittenChunk *out);
+/* dictionary.c: the code of each value of the encoder's column, in its scratch scope, and its
+   dictionary; *codes is NULL if there are too many distinct ones. */
+Status dictionary_build(Ctx *ctx, ColumnEncoder *encoder, uint32_t **codes);
+
+/* encode.c: the pages of the gathered column number `at`, its filter and its page bounds. */
+Status column_encode(Ctx *ctx, ColumnEncoder *encoder, uint32_t at, ColumnBuffer *column);
 
 /* extent.c */
 Extent extent_of(const Leaf *leaf, const void *values, uint32_t count);

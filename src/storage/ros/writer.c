@@ -29,7 +29,66 @@ struct RosWriter {
     uint64_t group_bytes_max;
     uint64_t group_bytes; /* of the last group */
     StrBuf last_key;
+    TaskRunner runner;
+    /* The file before, while a task syncs it. */
+    File *unsynced;
+    void *sync_task;
+    bool was_synced;
+    Status sync_status;
+    Ctx sync_ctx;
 };
+
+static void sync_file(void *arg)
+{
+    RosWriter *writer = arg;
+
+    writer->sync_status = file_sync(&writer->sync_ctx, writer->unsynced);
+    writer->was_synced = true;
+}
+
+static void finish_sync_task(RosWriter *writer)
+{
+    if (writer->sync_task)
+        writer->runner.finish(writer->runner.pool, writer->sync_task);
+    writer->sync_task = NULL;
+}
+
+/* Makes the file before durable, and closes it. */
+static Status await_sync(Ctx *ctx, RosWriter *writer)
+{
+    if (!writer->unsynced)
+        return OK;
+    finish_sync_task(writer);
+    if (!writer->was_synced)
+        sync_file(writer);
+    file_close(writer->unsynced);
+    writer->unsynced = NULL;
+    if (writer->sync_status != OK)
+        error_adopt(ctx, &writer->sync_ctx);
+    return writer->sync_status;
+}
+
+/* Takes over the file that was being written. */
+static Status begin_sync(Ctx *ctx, RosWriter *writer)
+{
+    writer->unsynced = writer->file;
+    writer->file = NULL;
+    writer->was_synced = false;
+    if (writer->runner.tasks_max == 0)
+        return await_sync(ctx, writer);
+    writer->sync_task = writer->runner.start(writer->runner.pool, sync_file, writer);
+    return OK;
+}
+
+static void abandon_sync(void *arg)
+{
+    RosWriter *writer = arg;
+
+    finish_sync_task(writer);
+    if (writer->unsynced)
+        file_close(writer->unsynced);
+    ctx_free(&writer->sync_ctx);
+}
 
 static void unref_files(void *arg)
 {
@@ -93,8 +152,16 @@ Status ros_writer_open(Ctx *ctx UNUSED, Scope *scope, const RosWriterSpec *spec,
     strbuf_init_in(&writer->last_key, scope);
     scope_defer(scope, unref_files, writer);
     scope_defer(scope, abandon, writer);
+    ctx_init(&writer->sync_ctx);
+    scope_defer(scope, abandon_sync, writer);
     *out = writer;
     return OK;
+}
+
+void ros_writer_set_runner(RosWriter *writer, TaskRunner runner)
+{
+    ASSERT(!writer->sync_task);
+    writer->runner = runner;
 }
 
 static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
@@ -107,7 +174,8 @@ static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
                                     .group_rows = writer->spec.group_rows,
                                     .page_rows = page_rows,
                                     .sorted_columns = 1,
-                                    .lossless = true};
+                                    .lossless = true,
+                                    .runner = writer->runner};
 
     writer->id = atomic_fetch_add(&store->next_id, 1);
     char *path = ros_file_path(writer->scope, store, writer->spec.relation, writer->id);
@@ -136,13 +204,12 @@ Status ros_writer_cut(Ctx *ctx, RosWriter *writer)
         goto done;
     TRY(parquet_writer_finish(ctx, writer->parquet, &spec.bytes));
     spec.tail = parquet_writer_tail(writer->parquet);
-    TRY(file_sync(ctx, writer->file));
+    TRY(await_sync(ctx, writer));
     RosFile *file = ros_file_new(writer->spec.store, &spec);
     atomic_store(&file->obsolete, true);
     array_push(writer->scope, &writer->files, file);
-    file_close(writer->file);
-    writer->file = NULL;
     scope_close(writer->own);
+    TRY(begin_sync(ctx, writer));
 done:
     return st;
 }
@@ -159,6 +226,11 @@ static uint64_t string_bytes(const Batch *batch, uint32_t first, uint32_t rows)
     uint64_t bytes = 0;
 
     for (const Vector *v = batch->columns; v < batch->columns + batch->columns_count; v++) {
+        if (v->phys == PHYS_STRING && v->form == VECTOR_FLAT && !v->validity) {
+            for (uint32_t row = first; row < first + rows; row++)
+                bytes += ((const StrView *)v->values)[row].len;
+            continue;
+        }
         for (uint32_t row = first; phys_has_payload(v->phys) && row < first + rows; row++) {
             if (v->phys == PHYS_STRING && !vector_is_null(v, row))
                 bytes += vector_at(v, StrView, row).len;
@@ -264,6 +336,7 @@ Status ros_writer_finish(Ctx *ctx, RosWriter *writer, RosFile *const **files, ui
     Status st = OK;
 
     TRY(ros_writer_cut(ctx, writer));
+    TRY(await_sync(ctx, writer));
     TRY(files_sync_dir(ctx, writer->spec.store->files, writer->spec.store->dir));
     *files = writer->files.data;
     *count = writer->files.count;

@@ -24,6 +24,8 @@ typedef struct RosWriter RosWriter;
 /* The spec's pointers must outlive the writer. When `scope` ends, files that nobody else holds are
    removed. */
 Status ros_writer_open(Ctx *ctx, Scope *scope, const RosWriterSpec *spec, RosWriter **out);
+/* Files that begin from now on are encoded and synced by the runner's tasks. */
+void ros_writer_set_runner(RosWriter *writer, TaskRunner runner);
 /* The schema's columns, then the keys, ascending from call to call. */
 Status ros_writer_add(Ctx *ctx, RosWriter *writer, const Batch *batch);
 /* Ends the current file, so that the next row begins another. */

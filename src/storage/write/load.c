@@ -1,30 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A load gathers rows in blocks; its helper thread encodes them into files while the caller makes
-// the next ones. Before a batch is taken, its keys are compared with the last ones, with the
-// transaction's own writes, and with the next key that the table has: behind that one another file
-// begins. A load that is whole is a table of its own (ros/manifest.h), laid over the table's for
-// the transaction's snapshots, and by its commit for everybody (storage_load.c). See load.h.
+// A load hands its rows to a writer of tier 5 files. Before a batch is taken, its keys are compared
+// with the last ones, with the transaction's own writes, and with the next key that the table has:
+// behind that one another file begins. A load that is whole is a table of its own (ros/manifest.h),
+// laid over the table's for the transaction's snapshots, and by its commit for everybody
+// (storage_load.c). See load.h.
 #include "storage/write/load.h"
 
 #include "base/array.h"
-#include "base/memory.h"
+#include "storage/parquet/bits.h"
 #include "storage/ros/writer.h"
 #include "storage/storage_core.h"
 #include "storage/table/table_int.h"
 #include "storage/write/gap.h"
 
-#define BLOCK_ROWS  16384u
-#define BLOCK_BYTES ((size_t)8 << 20)
 #define FILE_GROUPS 16
-
-/* Rows on their way to the helper. */
-typedef struct Block {
-    Scope *scope;
-    bool begins_file;
-    uint32_t rows_count;
-    ARRAY(Batch) batches;
-} Block;
 
 struct TableLoad {
     TableLoad *next; /* the transaction's next one */
@@ -33,7 +23,8 @@ struct TableLoad {
     const WriteSet *set;
     RelationId relation;
     Scope *scope;
-    RosTable *loaded; /* NULL: not finished */
+    RosTable *loaded; /* NULL: not finished, or without rows */
+    bool is_finished;
     /* Keys. */
     StrBuf last_key;
     StrBuf limit; /* the next key that the table has */
@@ -41,109 +32,16 @@ struct TableLoad {
     bool looked;       /* `limit` is known */
     bool begins_file;  /* the next batch does */
     ARRAY(Str) starts; /* first keys of files that do not go on where another ends */
-    Block *filling;
-    /* The helper; its writer's memory is its own until it ends. */
     Scope *files;
     RosWriter *writer;
-    Thread helper;
-    Mutex mutex;
-    Condition changed;
-    Block *waiting; /* guarded, and what follows */
-    bool ending;
-    bool given_up;
-    Status status;
-    Ctx ctx; /* the helper's */
 };
-
-/* --- the helper ------------------------------------------------------------------------------ */
-
-static Status write_block(Ctx *ctx, RosWriter *writer, const Block *block)
-{
-    Status st = OK;
-
-    if (block->begins_file)
-        TRY(ros_writer_cut(ctx, writer));
-    for (uint32_t i = 0; i < block->batches.count; i++)
-        TRY(ros_writer_add(ctx, writer, &block->batches.data[i]));
-done:
-    return st;
-}
-
-static void helper_main(void *arg)
-{
-    TableLoad *load = arg;
-
-    mutex_lock(&load->mutex);
-    for (;;) {
-        while (!load->waiting && !load->ending)
-            condition_wait(&load->changed, &load->mutex);
-        Block *block = load->waiting;
-        if (!block)
-            break;
-        bool wanted = load->status == OK && !load->given_up;
-        load->waiting = NULL;
-        condition_signal(&load->changed);
-        mutex_unlock(&load->mutex);
-        Status st = wanted ? write_block(&load->ctx, load->writer, block) : OK;
-        scope_close(block->scope);
-        mutex_lock(&load->mutex);
-        if (st != OK)
-            load->status = st;
-    }
-    mutex_unlock(&load->mutex);
-}
-
-static Block *new_block(void)
-{
-    Scope *scope = scope_open(NULL, "loaded rows");
-    Block *block = scope_new(scope, Block);
-
-    block->scope = scope;
-    return block;
-}
-
-/* What was gathered goes to the helper, as soon as that has taken what it was given before. */
-static Status hand_over(Ctx *ctx, TableLoad *load)
-{
-    Status st = OK;
-
-    mutex_lock(&load->mutex);
-    while (load->waiting)
-        condition_wait(&load->changed, &load->mutex);
-    st = load->status;
-    if (st == OK) {
-        load->waiting = load->filling;
-        load->filling = new_block();
-        condition_signal(&load->changed);
-    } else {
-        error_adopt(ctx, &load->ctx);
-    }
-    mutex_unlock(&load->mutex);
-    return st;
-}
-
-static void end_helper(TableLoad *load, bool given_up)
-{
-    mutex_lock(&load->mutex);
-    load->ending = true;
-    load->given_up = given_up;
-    condition_signal(&load->changed);
-    mutex_unlock(&load->mutex);
-    thread_join(&load->helper);
-}
 
 /* --- life ------------------------------------------------------------------------------------ */
 
 static void free_load(TableLoad *load)
 {
-    end_helper(load, true);
     ros_table_unref(load->loaded);
-    if (load->filling)
-        scope_close(load->filling->scope);
     scope_close(load->files); /* files that do not count are removed */
-    mutex_free(&load->mutex);
-    condition_free(&load->changed);
-    ctx_free(&load->ctx);
     scope_close(load->scope);
 }
 
@@ -182,12 +80,8 @@ static TableLoad *new_load(WriteSet *set, RelationId relation)
     load->set = set;
     load->relation = relation;
     load->files = scope_open(NULL, "loaded files");
-    load->filling = new_block();
     strbuf_init_in(&load->last_key, scope);
     strbuf_init_in(&load->limit, scope);
-    mutex_init(&load->mutex);
-    condition_init(&load->changed);
-    ctx_init(&load->ctx);
     add_to_set(set, load);
     return load;
 }
@@ -197,10 +91,10 @@ void writeset_adopt_load(WriteSet *set, RosTable *table)
     TableLoad *load = new_load(set, table->relation);
 
     load->loaded = table;
-    load->ending = true;
+    load->is_finished = true;
 }
 
-/* A cancelled statement frees its memory before its writes are undone and the helper ends. */
+/* A cancelled statement frees its memory before its writes are undone and the writer ends. */
 static void copy_columns(Scope *scope, RosWriterSpec *files)
 {
     RowSchema *schema = scope_new(scope, RowSchema);
@@ -241,10 +135,14 @@ Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLo
     load->storage = storage;
     copy_columns(load->scope, &files);
     TRY(ros_writer_open(ctx, load->files, &files, &load->writer));
-    TRY(thread_start(ctx, &load->helper, "load", helper_main, load));
     *out = load;
 done:
     return st;
+}
+
+void table_load_set_runner(TableLoad *load, TaskRunner runner)
+{
+    ros_writer_set_runner(load->writer, runner);
 }
 
 /* Looks for the first key at or behind `from` that the table has, whoever may see it (LOAD-1). */
@@ -272,16 +170,21 @@ static Str key_at(const Vector *keys, uint32_t row)
     return strview_str(&vector_at(keys, StrView, row));
 }
 
+/* Short keys lie in their views, padded with zeros, and mostly differ in their last bytes. */
+static inline bool is_less(const StrView *a, const StrView *b)
+{
+    if (a->len > STRVIEW_INLINE_MAX || load_u64(a) != load_u64(b))
+        return strview_compare(a, b) < 0;
+    return __builtin_bswap64(load_u64(a->rest)) < __builtin_bswap64(load_u64(b->rest));
+}
+
 static bool ascend(const TableLoad *load, const Vector *keys, uint32_t rows)
 {
-    Str last = strbuf_str(&load->last_key);
-
-    for (uint32_t i = 0; i < rows; i++) {
-        Str key = key_at(keys, i);
-
-        if (str_compare(last, key) >= 0)
+    if (str_compare(strbuf_str(&load->last_key), key_at(keys, 0)) >= 0)
+        return false;
+    for (uint32_t i = 1; i < rows; i++) {
+        if (!is_less(&vector_at(keys, StrView, i - 1), &vector_at(keys, StrView, i)))
             return false;
-        last = key;
     }
     return true;
 }
@@ -336,27 +239,15 @@ Status table_load_add(Ctx *ctx, TableLoad *load, const Batch *rows)
 {
     Status st = OK;
     const Vector *keys = &rows->columns[rows->columns_count - 1];
-    Block *block = load->filling;
-    Batch copy = {.rows_count = rows->rows_count, .columns_count = rows->columns_count};
 
-    if (load->begins_file && block->rows_count) {
-        TRY(hand_over(ctx, load));
-        block = load->filling;
-    }
-    if (load->begins_file)
+    if (load->begins_file) {
+        TRY(ros_writer_cut(ctx, load->writer));
         array_push(load->scope, &load->starts, str_copy(load->scope, key_at(keys, 0)));
-    block->begins_file = block->begins_file || load->begins_file;
+    }
     load->begins_file = false;
-    copy.columns = scope_new_array(block->scope, Vector, copy.columns_count);
-    for (uint32_t i = 0; i < copy.columns_count; i++)
-        TRY(vector_copy_flat(ctx, block->scope, &rows->columns[i], rows->rows_count, true,
-                             &copy.columns[i]));
-    array_push(block->scope, &block->batches, copy);
-    block->rows_count += rows->rows_count;
+    TRY(ros_writer_add(ctx, load->writer, rows));
     strbuf_clear(&load->last_key);
     strbuf_append_str(&load->last_key, key_at(keys, rows->rows_count - 1));
-    if (block->rows_count >= BLOCK_ROWS || scope_data_bytes(block->scope) >= BLOCK_BYTES)
-        TRY(hand_over(ctx, load));
 done:
     return st;
 }
@@ -400,11 +291,7 @@ Status table_load_finish(Ctx *ctx, TableLoad *load)
     RosFile *const *files;
     uint32_t count;
 
-    TRY(hand_over(ctx, load));
-    end_helper(load, false);
-    if (load->status != OK)
-        error_adopt(ctx, &load->ctx);
-    TRY(load->status);
+    load->is_finished = true;
     TRY(ros_writer_finish(ctx, load->writer, &files, &count));
     if (count)
         load->loaded = make_table(load, files, count);
@@ -502,7 +389,7 @@ done:
 
 const RosTable *load_table(const TableLoad *load)
 {
-    ASSERT(load->ending); /* its statement has finished it */
+    ASSERT(load->is_finished); /* its statement has finished it */
     return load->loaded;
 }
 

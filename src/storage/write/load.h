@@ -4,10 +4,11 @@
 // delta store. They belong to the transaction's write set: its later statements see them, rolling
 // back past their beginning removes the files, the commit makes them count. Only keys that ascend,
 // and among which the table has nothing, can be loaded; others are written as rows. A load belongs
-// to one thread; a helper of its own encodes what it was given.
+// to one thread.
 #ifndef DBASPOT_STORAGE_LOAD_H
 #define DBASPOT_STORAGE_LOAD_H
 
+#include "base/task_runner.h"
 #include "storage/table/table.h"
 
 typedef struct TableLoad TableLoad;
@@ -20,6 +21,10 @@ typedef struct LoadSpec {
 /* *out NULL: the table's rows do not go to files. REQUIRES: until the transaction ends nobody else
    writes the keys that are loaded; something was committed before, as the table's own making. */
 Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLoad **out);
+/* Before the first rows: tasks encode them while the caller makes the next ones. Otherwise the
+   caller does. The runner's pool must outlive the transaction. */
+void table_load_set_runner(TableLoad *load, TaskRunner runner);
+
 typedef enum LoadFit {
     LOAD_FITS,
     LOAD_UNSORTED, /* the keys do not ascend, from the last ones loaded on */

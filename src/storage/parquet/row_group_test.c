@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A file's bytes are the same whoever encodes its row groups: the writer's thread, tasks, or the
+// writer's thread in the place of tasks that never begin.
+#include "storage/parquet/parquet.h"
+
+#include "base/memory.h"
+#include "os/sim_disk.h"
+#include "os/thread.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum { ROWS = 20000, GROUP_ROWS = 1500, PAGE_ROWS = 100, COLUMNS = 6, TASKS = 3 };
+
+static Ctx ctx;
+
+static void must(Status st)
+{
+    if (st != OK)
+        fail_msg("%s", ctx.error.message);
+}
+
+static void *start_thread(void *unfinished, void (*fn)(void *arg), void *arg)
+{
+    Thread *thread = mem_alloc_zero(sizeof *thread);
+
+    ++*(int *)unfinished;
+    must(thread_start(&ctx, thread, "task", fn, arg));
+    return thread;
+}
+
+static void finish_thread(void *unfinished, void *thread)
+{
+    --*(int *)unfinished;
+    thread_join(thread);
+    mem_free(thread);
+}
+
+static void *start_never(void *pool, void (*fn)(void *arg) UNUSED, void *arg UNUSED)
+{
+    return pool;
+}
+
+static void withdraw(void *pool UNUSED, void *task UNUSED)
+{
+}
+
+/* Even columns are numbers and odd ones texts; the later ones have fewer distinct values. */
+static Vector make_column(Scope *scope, uint32_t column)
+{
+    Vector v;
+
+    vector_init_flat(&v, scope, sql_type(column % 2 ? OID_TEXT : OID_INT8), ROWS);
+    for (uint32_t row = 0; row < ROWS; row++) {
+        uint32_t value = row % (ROWS >> 2 * column);
+        Str text = str_from(scope_printf(scope, "a text with the number %u", value));
+
+        if (column % 2)
+            vector_flat(&v, StrView)[row] = strview_make(text.ptr, text.len);
+        else
+            vector_flat(&v, int64_t)[row] = value;
+    }
+    return v;
+}
+
+static ParquetWriter *write_rows(Scope *scope, File *file, TaskRunner runner)
+{
+    ParquetColumn columns[COLUMNS];
+    Vector values[COLUMNS];
+    ParquetWriterOptions options = {.columns = columns,
+                                    .columns_count = COLUMNS,
+                                    .compression = COMPRESSION_ZSTD,
+                                    .group_rows = GROUP_ROWS,
+                                    .page_rows = PAGE_ROWS,
+                                    .lossless = true,
+                                    .runner = runner};
+    ParquetWriter *writer;
+
+    for (uint32_t i = 0; i < COLUMNS; i++) {
+        values[i] = make_column(scope, i);
+        columns[i] = (ParquetColumn){
+            .name = str_make(&"abcdef"[i], 1), .type = values[i].type, .bloom = i < 2};
+    }
+    must(parquet_writer_open(&ctx, scope, file, &options, &writer));
+    must(parquet_writer_write(&ctx, writer, &(Batch){ROWS, COLUMNS, values}));
+    return writer;
+}
+
+static File *new_file(SimDisk *disk)
+{
+    File *file;
+
+    must(file_open(&ctx, sim_disk_files(disk), "f", FILE_WRITE | FILE_CREATE, &file));
+    return file;
+}
+
+static Str file_bytes(Scope *into, TaskRunner runner)
+{
+    SimDisk *disk = sim_disk_new(1);
+    Scope *scope = scope_open(NULL, "writer");
+    File *file = new_file(disk);
+    uint64_t count;
+
+    must(parquet_writer_finish(&ctx, write_rows(scope, file, runner), &count));
+    char *bytes = scope_alloc(into, count);
+    must(file_read(&ctx, file, bytes, count, 0));
+    scope_close(scope);
+    file_close(file);
+    sim_disk_free(disk);
+    return str_make(bytes, count);
+}
+
+static void tasks_write_the_same_bytes(void **state UNUSED)
+{
+    Scope *scope = scope_open(NULL, "test");
+    Str alone = file_bytes(scope, (TaskRunner){0});
+    int unfinished = 0;
+
+    assert_true(str_equal(
+        alone, file_bytes(scope, (TaskRunner){start_thread, finish_thread, &unfinished, TASKS})));
+    assert_int_equal(unfinished, 0);
+    assert_true(
+        str_equal(alone, file_bytes(scope, (TaskRunner){start_never, withdraw, scope, TASKS})));
+    scope_close(scope);
+}
+
+static void an_abandoned_writer_finishes_its_tasks(void **state UNUSED)
+{
+    SimDisk *disk = sim_disk_new(1);
+    Scope *scope = scope_open(NULL, "writer");
+    File *file = new_file(disk);
+    int unfinished = 0;
+
+    (void)write_rows(scope, file, (TaskRunner){start_thread, finish_thread, &unfinished, TASKS});
+    assert_int_equal(unfinished, TASKS);
+    scope_close(scope);
+    assert_int_equal(unfinished, 0);
+    file_close(file);
+    sim_disk_free(disk);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(tasks_write_the_same_bytes),
+        cmocka_unit_test(an_abandoned_writer_finishes_its_tasks),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
