@@ -469,5 +469,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
   set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)
   add_test(NAME "shard/memory" COMMAND tests/shard/memory_test.py $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   add_test(NAME "storage/memory" COMMAND tests/storage/memory_test.py $<TARGET_FILE:dbaspot> WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties(shard/memory storage/memory PROPERTIES LABELS optimized)
+  add_test(NAME "storage/bulk_writes" COMMAND tests/storage/bulk_writes_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties(shard/memory storage/memory storage/bulk_writes PROPERTIES LABELS optimized)
 endif()

@@ -67,6 +67,7 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value)
         hint = "It is auto, rows or columns.";
     if (str_is(name, "compression") && !compress_by_name(value, &layout->compression))
         hint = "It is none, lz4, zstd, snappy or gzip.";
+    layout->names_compression |= str_is(name, "compression");
     if (str_is(name, "row_group_rows") && !read_number(value, &layout->group_rows))
         hint = "It is a number from 1 to 1048576.";
     if (str_is(name, "bloom"))

@@ -18,10 +18,11 @@ typedef enum TableTier {
 typedef struct TableLayout {
     TableTier tier;
     Compression compression;
-    uint32_t group_rows; /* 0: as the node has it */
-    Str bloom;           /* ids of the columns that have Bloom filters; in the options' memory */
-    bool is_sharded;     /* one of the next four is given */
-    Str shard_key;       /* column ids, as `bloom` */
+    bool names_compression; /* otherwise it is the default */
+    uint32_t group_rows;    /* 0: as the node has it */
+    Str bloom;              /* ids of the columns that have Bloom filters; in the options' memory */
+    bool is_sharded;        /* one of the next four is given */
+    Str shard_key;          /* column ids, as `bloom` */
     uint32_t shards, replicas; /* 0: the default */
     Str regions;               /* with blanks between them */
     bool is_reference;         /* it is never sharded */

@@ -6,6 +6,7 @@
 #include "catalog/fill_time.h"
 #include "exec/eval/eval.h"
 #include "exec/incremental/incremental.h"
+#include "exec/modify/feed.h"
 #include "exec/node_time.h"
 #include "exec/referential/referential.h"
 #include "exec/row_store.h"
@@ -152,6 +153,20 @@ static Status build_held_back(Query *query, const Plan *plan, Stage *to)
     return st;
 }
 
+/* The query reads a snapshot of its own, since the writer changes the transaction's. */
+static void prepare_feed(Query *query, const Plan *plan)
+{
+    const ExecEnv *env = query->env;
+    const ModifyPlan *insert = modify_fed_insert(plan);
+
+    if (!insert && !env->feed)
+        return;
+    query->written = env->snapshot;
+    query->env = env_without_later_writes(query->scope, env);
+    query->overlaps_writes = query->workers_max > 1 &&
+                             feed_may_overlap(env, plan, insert ? insert->table : env->feed->table);
+}
+
 Status query_of_statement(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
                           const ExecEnv *env, bool pauses, Query **out)
 {
@@ -175,6 +190,8 @@ Status query_of_statement(Ctx *ctx, Scope *scope, const PlannedStatement *statem
         (env->rows_sent && statement->is_cheap) ||
         (query->workers_max > 1 && plan_traits(statement->plan).needs_session_thread))
         query->workers_max = 1;
+    if (!query->env->written)
+        prepare_feed(query, statement->plan);
     *out = query;
 done:
     return st;
@@ -203,6 +220,8 @@ static Status run_plan(Ctx *ctx, Scope *scope, const PlannedStatement *statement
     query->early_end = query->below_limit ? &result->stage : NULL;
     if (parts)
         TRY(build_parts(query, statement->plan, entry));
+    else if (env->feed)
+        TRY(build_feed(query, statement->plan, env->feed, entry));
     else if (query->budget || (statement->waits_in_place && env->rows_sent))
         TRY(build_held_back(query, statement->plan, entry));
     else

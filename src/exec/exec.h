@@ -58,6 +58,12 @@ typedef struct ExecProgress {
 /* The values of dbaspot.gpu. */
 typedef enum GpuMode { GPU_OFF, GPU_AUTO, GPU_FORCE } GpuMode;
 
+/* What a query and the writer of its rows tell each other (modify/feed.h). */
+typedef struct WriteFeed {
+    const Table *table; /* the writer only inserts into this table; NULL: it may do anything */
+    bool is_large;      /* the query has enough rows for a bulk load */
+} WriteFeed;
+
 typedef struct ExecEnv {
     Txn *txn; /* for MODIFY and LOCK_ROWS; may be NULL for pure reads */
     const Snapshot *snapshot;
@@ -86,6 +92,7 @@ typedef struct ExecEnv {
     struct ReferentialQueue *referential; /* of the statement that this one follows from, or NULL */
     WriteMark own_mark; /* where the statement began, if triggers have written since; else 0 */
     struct TriggerQueue *triggers;   /* likewise */
+    WriteFeed *feed;                 /* NULL: the sink does not write in the transaction */
     struct StorageQuota *quota;      /* NULL: none */
     const struct FragmentHost *host; /* of a fragment on a data node */
     uint8_t gpu, gpu_hash;           /* a GpuMode, and the value of dbaspot.gpu_hash */

@@ -75,6 +75,9 @@ struct Query {
     bool reads_tables;               /* in its own steps, rather than through a producer */
     Producer *producer;              /* that runs it; NULL: it runs to its end */
     Query *sharing;                  /* keeps its uncorrelated subqueries; NULL: it does */
+    const Snapshot *written;         /* as ExecEnv.written, if only a feed hides the writes */
+    bool overlaps_writes;            /* its feed need not pause the workers */
+    struct Ordered *ordered;         /* of the gate that workers are running up to, or NULL */
     uint64_t rows_modified;
     Mutex lock; /* of the two below, which any worker may add to */
     SharedSubquery *subqueries;
@@ -211,6 +214,8 @@ void query_add_step(Query *query, Status (*run)(Query *query, void *arg), void *
 /* `outer` and `parent` for subqueries; NULL at the top. Steps are added by build_plan. */
 Query *query_new(Ctx *ctx, Scope *scope, const ExecEnv *env, const Query *parent,
                  const OuterFrame *outer);
+/* `env`, or a copy whose snapshot is its own and never sees what is written from now on. */
+const ExecEnv *env_without_later_writes(Scope *scope, const ExecEnv *env);
 /* The top query of a statement. `pauses`: other statements may write before it ends. */
 Status query_of_statement(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
                           const ExecEnv *env, bool pauses, Query **out);
@@ -226,6 +231,8 @@ Status query_parallel(Query *query, uint32_t workers, Status (*fn)(Worker *worke
 /* What a modification must know of: with the rows that other parts of the statement wrote. */
 static inline const Snapshot *query_written(const Query *query)
 {
+    if (query->written)
+        return query->written;
     return query->env->written ? query->env->written : query->env->snapshot;
 }
 

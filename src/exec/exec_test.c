@@ -6,7 +6,9 @@
 
 #include "catalog/row_stamp.h"
 #include "exec/insert.h"
+#include "os/clock.h"
 #include "os/file.h"
+#include "os/thread.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,6 +30,7 @@ typedef struct Fixture {
     ColumnId next_id;
     char temp_dir[64];
     size_t work_mem;
+    WriteFeed *feed;
 } Fixture;
 
 static const SqlType int4 = {OID_INT4, -1}, text = {OID_TEXT, -1}, boolean = {OID_BOOL, -1},
@@ -64,6 +67,7 @@ static ExecEnv env_of(Fixture *f, Txn *txn, const Snapshot *snapshot)
                      .pool = f->pool,
                      .threads = f->pool ? 3 : 1,
                      .work_mem = f->work_mem,
+                     .feed = f->feed,
                      .temp_dir = f->temp_dir,
                      .temp_files = files_os()};
 }
@@ -1040,6 +1044,101 @@ static void many_rows_in_parallel(void **state)
     assert_memory_equal(strbuf_c(&f->rows), "59999,59999,", 12);
 }
 
+static struct {
+    _Atomic(const Ctx *) first; /* each worker has its own */
+    Event has_second;
+} producers;
+
+/* Returns its first argument. The first worker that calls it waits for a second one. */
+static Status meet_producer(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    const int64_t patience_ns = INT64_C(20000000000);
+    const Ctx *first = NULL;
+
+    if (atomic_compare_exchange_strong(&producers.first, &first, call->ctx))
+        (void)event_wait_until(&producers.has_second, clock_mono_ns() + patience_ns);
+    else if (first != call->ctx)
+        event_set(&producers.has_second);
+    return vector_copy_flat(call->ctx, call->scope, args[0], rows, true, out);
+}
+
+/* The table's rows, with ROWS added to a and b. */
+static Plan *produced_rows(Fixture *f)
+{
+    SqlType types[3] = {int4, int4, text};
+    Plan *child = scan(f, false), *plan = new_plan(f, PLAN_PROJECT, types, 3);
+    Expr *met = call(f, "+", column(f, child, 0), number(f, 0));
+    FuncInfo *info = scope_new(f->scope, FuncInfo);
+
+    *info = *met->func.info;
+    info->kernel = meet_producer;
+    info->reads_narrow = false;
+    met->func.info = info;
+    met->func.op = NULL;
+    plan->children[0] = child;
+    Expr *exprs[3] = {call(f, "+", met, number(f, ROWS)),
+                      call(f, "+", column(f, child, 1), number(f, ROWS)), column(f, child, 2)};
+    for (uint32_t i = 0; i < 3; i++)
+        array_push(f->scope, &plan->project.exprs, exprs[i]);
+    producers.first = NULL;
+    event_init(&producers.has_second);
+    return plan;
+}
+
+/* Two workers have produced the rows, which have arrived in the order of the table's key. */
+static void check_produced(Fixture *f, Plan *plan)
+{
+    uint64_t rows;
+
+    assert_int_equal(run_txn(f, plan, &rows), OK);
+    assert_true(event_is_set(&producers.has_second));
+    assert_int_equal(rows, ROWS);
+    const char *line = strbuf_c(&f->rows);
+    for (int32_t i = 0; i < ROWS; i++, line = strchr(line, ' ') + 1)
+        assert_int_equal(strtol(line, NULL, 10), ROWS + i);
+}
+
+static void check_insert(Fixture *f, const Table *table)
+{
+    Plan *child = produced_rows(f), *plan = plan_new(f->scope, PLAN_MODIFY, 1);
+    Expr *key = column(f, child, 0);
+
+    plan->children[0] = child;
+    plan->modify = modify(f, MODIFY_INSERT, child)->modify;
+    plan->modify.table = table;
+    plan->modify.has_returning = true;
+    plan->columns[0] = (PlanColumn){.id = f->next_id++, .type = int4};
+    array_push(f->scope, &plan->modify.returning, key);
+    check_produced(f, plan);
+}
+
+static void two_workers_feed_an_insert_in_order(void **state)
+{
+    Fixture *f = *state;
+
+    fill_table(f);
+    Table other = f->table;
+    other.relation_id = other.relation.id = 2000;
+    other.indexes_count = 1;
+    check_insert(f, &other);
+    check_insert(f, &f->table); /* it does not read the rows that it inserts */
+}
+
+static void two_workers_feed_a_sink_in_order(void **state)
+{
+    Fixture *f = *state;
+    WriteFeed feed = {0};
+
+    fill_table(f);
+    f->feed = &feed;
+    Plan *child = produced_rows(f), *plan = new_plan(f, PLAN_PROJECT, &int4, 1);
+    Expr *key = column(f, child, 0);
+    plan->children[0] = child;
+    array_push(f->scope, &plan->project.exprs, key);
+    check_produced(f, plan);
+    assert_true(feed.is_large);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -1082,6 +1181,10 @@ int main(void)
                                         tear_down),
         TEST(many_rows_in_parallel),
         cmocka_unit_test_setup_teardown(many_rows_in_parallel, set_up_parallel, tear_down),
+        cmocka_unit_test_setup_teardown(two_workers_feed_an_insert_in_order, set_up_parallel,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(two_workers_feed_a_sink_in_order, set_up_parallel,
+                                        tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

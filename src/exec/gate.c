@@ -48,6 +48,8 @@ typedef struct Ordered {
     uint32_t taken;   /* morsels given out */
     uint32_t emitted; /* pushed on by the caller, to the last row */
     uint32_t ahead;
+    uint32_t working;   /* helpers that are in a morsel and do not wait */
+    bool is_paused;     /* no helper may begin to work */
     size_t ready_bytes; /* of all pieces */
     size_t ready_bytes_max;
     MorselOutput *outputs;
@@ -168,13 +170,16 @@ static Status hand_over(Worker *worker, Gathering *gathering)
 
     mutex_lock(&ordered->lock);
     hand_over_locked(gathering);
-    while (st == OK && is_full_locked(ordered, gathering->morsel)) {
-        if (worker->id == 0)
+    if (worker->id == 0) {
+        while (st == OK && is_full_locked(ordered, gathering->morsel))
             st = emit_locked(worker, ordered);
-        else
+    } else {
+        ordered->working--; /* hand_over_locked has told the caller */
+        while (ordered->is_paused || is_full_locked(ordered, gathering->morsel))
             await_change_locked(ordered, &away);
+        come_back_locked(ordered, &away);
+        ordered->working++;
     }
-    come_back_locked(ordered, &away);
     mutex_unlock(&ordered->lock);
     return st;
 }
@@ -270,13 +275,15 @@ static Status run_helper(Worker *worker, Ordered *ordered)
 
     mutex_lock(&ordered->lock);
     while (st == OK && !pipeline_stops(pipeline) && ordered->taken < pipeline->morsels) {
-        int64_t morsel = take_locked(ordered);
+        int64_t morsel = ordered->is_paused ? -1 : take_locked(ordered);
         if (morsel < 0) {
             await_change_locked(ordered, &away);
             continue;
         }
         come_back_locked(ordered, &away);
+        ordered->working++;
         st = gather_locked(worker, ordered, (uint32_t)morsel);
+        ordered->working--;
     }
     come_back_locked(ordered, &away);
     mutex_unlock(&ordered->lock);
@@ -348,11 +355,38 @@ Status gate_run(Query *query, Pipeline *pipeline, Gate *gate, uint32_t workers)
     ordered.passing = scope_open(query->scope, "rows passing");
     mutex_init(&ordered.lock);
     condition_init(&ordered.changed);
+    query->ordered = &ordered;
     Status st = query_parallel(query, workers, run_worker, &ordered);
+    query->ordered = NULL;
     for (uint32_t i = 0; i < pipeline->morsels; i++)
         drop_output(&ordered.outputs[i]);
     scope_close(ordered.passing);
     condition_free(&ordered.changed);
     mutex_free(&ordered.lock);
     return st;
+}
+
+void gate_pause(Query *query)
+{
+    Ordered *ordered = query->ordered;
+
+    if (ordered == NULL)
+        return;
+    mutex_lock(&ordered->lock);
+    ordered->is_paused = true;
+    while (ordered->working)
+        condition_wait(&ordered->changed, &ordered->lock);
+    mutex_unlock(&ordered->lock);
+}
+
+void gate_resume(Query *query)
+{
+    Ordered *ordered = query->ordered;
+
+    if (ordered == NULL)
+        return;
+    mutex_lock(&ordered->lock);
+    ordered->is_paused = false;
+    condition_broadcast(&ordered->changed);
+    mutex_unlock(&ordered->lock);
 }

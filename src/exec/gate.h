@@ -13,5 +13,9 @@ Stage *gate_new(Query *query, Stage *next);
 Gate *gate_find(Stage *first);
 /* All morsels by so many workers, more than one. */
 Status gate_run(Query *query, Pipeline *pipeline, Gate *gate, uint32_t workers);
+/* For a stage behind the gate: waits until no other worker is in the midst of reading, and keeps
+   them all waiting until gate_resume. Nothing happens if the caller works alone. */
+void gate_pause(Query *query);
+void gate_resume(Query *query);
 
 #endif

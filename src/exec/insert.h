@@ -14,6 +14,8 @@ typedef struct Inserter Inserter;
    row's columns in slots 0 … */
 Status inserter_open(Ctx *ctx, Scope *scope, const ExecEnv *env, const ModifyPlan *plan,
                      Inserter **out);
+/* The rows will come from a query with this feed, which must outlive the inserter. */
+void inserter_set_feed(Inserter *inserter, const WriteFeed *feed);
 /* All columns of the table, in order; may hold more behind them. After STATUS_LOCK_WAIT or
    STATUS_RETRY the caller undoes the batch's writes and gives the batch again. */
 Status inserter_batch(Ctx *ctx, Inserter *inserter, const Batch *rows);

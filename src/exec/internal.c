@@ -73,6 +73,7 @@ Status exec_run_internal(Ctx *ctx, Scope *scope, const ExecEnv *env,
     run.env.params = statement->params;
     run.env.params_count = statement->params_count;
     run.env.counters = statement->counters;
+    run.env.feed = statement->feed;
     run.env.progress = NULL;
     if (statement->role == INTERNAL_CURRENT_ROLE)
         return run_in_role(&run);

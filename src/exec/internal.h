@@ -31,6 +31,7 @@ typedef struct InternalStatement {
     const SqlType *param_types; /* for `text` */
     uint32_t params_count;
     const ExecSink *sink;
+    WriteFeed *feed;        /* NULL: the sink does not write in the transaction */
     ExecCounters *counters; /* NULL: not counted */
 } InternalStatement;
 

@@ -42,6 +42,21 @@ Query *query_new(Ctx *ctx, Scope *scope, const ExecEnv *env, const Query *parent
     return query;
 }
 
+const ExecEnv *env_without_later_writes(Scope *scope, const ExecEnv *env)
+{
+    if (env->snapshot == NULL || env->written)
+        return env;
+    ExecEnv *copy = scope_new(scope, ExecEnv);
+    Snapshot *snapshot = scope_new(scope, Snapshot);
+
+    *copy = *env;
+    *snapshot = *env->snapshot;
+    if (snapshot->own && snapshot->own_mark == 0)
+        snapshot->own_mark = writeset_mark(snapshot->own);
+    copy->snapshot = snapshot;
+    return copy;
+}
+
 static void free_ctx(void *ctx)
 {
     ctx_free(ctx);

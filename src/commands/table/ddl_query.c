@@ -19,7 +19,6 @@
 #include "commands/template/template.h"
 #include "exec/insert.h"
 #include "exec/internal.h"
-#include "exec/row_store.h"
 #include "func/index/opclass.h"
 #include "sql/deparse.h"
 #include "sql/parse/parse.h"
@@ -27,9 +26,6 @@
 #include "storage/write/load.h"
 #include "txn/remote.h"
 #include "types/cast.h"
-
-/* Query results estimated at no more rows are kept before they are inserted. */
-#define BUFFERED_ROWS_MAX 50000
 
 // --- relations ----------------------------------------------------------------------------------
 
@@ -105,7 +101,7 @@ typedef struct DdlQuery {
     ExecCounters *counters; /* may be NULL */
 } DdlQuery;
 
-static Status run_planned(Ddl *d, const DdlQuery *query, const ExecSink *sink, bool parallel)
+static Status run_planned(Ddl *d, const DdlQuery *query, const ExecSink *sink, WriteFeed *feed)
 {
     ExecEnv exec = d->env->exec;
     InternalStatement statement = {.plan = query->plan,
@@ -115,12 +111,11 @@ static Status run_planned(Ddl *d, const DdlQuery *query, const ExecSink *sink, b
                                    .params = exec.params,
                                    .params_count = exec.params_count,
                                    .sink = sink,
+                                   .feed = feed,
                                    .counters = query->counters};
 
     if (query->snapshot)
         exec.snapshot = query->snapshot;
-    if (!parallel)
-        exec.pool = NULL;
     return exec_run_internal(d->ctx, d->scope, &exec, &statement, NULL);
 }
 
@@ -130,32 +125,7 @@ Status ddl_run_query(Ddl *d, const AstNode *query, const Snapshot *snapshot, con
     PlannedStatement statement;
 
     TRY(plan_stored_query(d, query, &statement));
-    TRY(run_planned(d, &(DdlQuery){&statement, snapshot, INTERNAL_NOT_AUDITED, NULL}, sink, true));
-done:
-    return st;
-}
-
-static Status keep_rows(void *arg, Ctx *ctx, const Batch *batch)
-{
-    return row_store_append(ctx, arg, batch);
-}
-
-/* Few rows are kept first, so that workers may make them. */
-static Status run_buffered(Ddl *d, const DdlQuery *query, const ExecSink *sink)
-{
-    Status st = OK;
-    RowStore rows;
-    const Plan *plan = query->plan->plan;
-    uint32_t count = plan->columns_count;
-    SqlType *types = scope_new_array(d->scope, SqlType, count + 1);
-    ExecSink keep = {keep_rows, &rows};
-
-    for (uint32_t i = 0; i < count; i++)
-        types[i] = plan->columns[i].type;
-    row_store_init(&rows, d->scope, types, count);
-    TRY(run_planned(d, query, &keep, true));
-    for (uint32_t i = 0; i < rows.batches.count; i++)
-        TRY(sink->batch(sink->arg, d->ctx, &rows.batches.data[i]));
+    TRY(run_planned(d, &(DdlQuery){&statement, snapshot, INTERNAL_NOT_AUDITED, NULL}, sink, NULL));
 done:
     return st;
 }
@@ -166,11 +136,11 @@ typedef struct Copying {
     const Table *table;
     Scope *scratch;
     Inserter *inserter;
+    WriteFeed feed;
     bool has_dropped_columns; /* the input has each column at its id */
 } Copying;
 
-static Status run_insert(Ddl *d, const DdlQuery *query, const ExecSink *sink,
-                         const Copying *copying)
+static Status run_insert(Ddl *d, const DdlQuery *query, const ExecSink *sink, Copying *copying)
 {
     Status st = OK;
 
@@ -179,10 +149,7 @@ static Status run_insert(Ddl *d, const DdlQuery *query, const ExecSink *sink,
         query->counters->count = query->plan->nodes_count;
         query->counters->nodes = scope_new_array(d->scope, ExecCounter, query->counters->count + 1);
     }
-    if (query->plan->plan->rows_estimate <= BUFFERED_ROWS_MAX)
-        TRY(run_buffered(d, query, sink));
-    else
-        TRY(run_planned(d, query, sink, false));
+    TRY(run_planned(d, query, sink, &copying->feed));
     TRY(inserter_end_load(d->ctx, copying->inserter));
 done:
     return st;
@@ -213,6 +180,7 @@ Status ddl_run_insert(Ddl *d, PlannedStatement *query, const Snapshot *snapshot,
         bind.snapshot_ts = 0;
     else if (needs_newer_snapshot(d, query))
         return STATUS_RETRY;
+    copying->feed.table = copying->table;
     copying->has_dropped_columns = query->result_columns_count > copying->table->columns_count;
     if (sql_optimise(d->ctx, d->scope, &bind, d->env->storage, query) != OK)
         return d->ctx->error.status;
@@ -530,6 +498,7 @@ Status ddl_copy_sink(Ddl *d, const Table *table, ExecSink *out)
     copying->table = target->table;
     copying->scratch = scope_open(d->scope, "copied batch");
     TRY(inserter_open(d->ctx, d->scope, exec, target, &copying->inserter));
+    inserter_set_feed(copying->inserter, &copying->feed);
     *out = (ExecSink){copy_batch, copying};
 done:
     return st;

@@ -64,28 +64,13 @@ Status producer_new_built(Query *query, Status (*build)(Query *query, void *arg,
     return st;
 }
 
-static const ExecEnv *without_later_writes(Scope *scope, const ExecEnv *env)
-{
-    if (env->snapshot == NULL || env->written)
-        return env;
-    ExecEnv *copy = scope_new(scope, ExecEnv);
-    Snapshot *snapshot = scope_new(scope, Snapshot);
-
-    *copy = *env;
-    *snapshot = *env->snapshot;
-    if (snapshot->own && snapshot->own_mark == 0)
-        snapshot->own_mark = writeset_mark(snapshot->own);
-    copy->snapshot = snapshot;
-    return copy;
-}
-
 Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink sink,
                          Producer **out)
 {
     Status st = OK;
     Producer *whole = parent->producer;
-    Query *query = query_new(parent->ctx, scope, without_later_writes(scope, parent->env), parent,
-                             parent->outer);
+    Query *query = query_new(parent->ctx, scope, env_without_later_writes(scope, parent->env),
+                             parent, parent->outer);
 
     query->depth = parent->depth; /* it is no subquery */
     query->counted = parent->counted;
@@ -105,7 +90,7 @@ Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, 
     Status st = OK;
     Query *query;
 
-    TRY(query_new_nested(worker, scope, without_later_writes(scope, worker->query->env), row,
+    TRY(query_new_nested(worker, scope, env_without_later_writes(scope, worker->query->env), row,
                          &query));
     TRY(producer_new(query, plan, sink, out));
 done:

@@ -1,26 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// INSERT, UPDATE and DELETE. The child's rows are buffered before the first write wherever they are
-// read from tables, so that a statement never sees what it writes and no thread reads the
-// transaction's writes while they grow. RETURNING is kept until all is written, since the
-// statement may still fail or run again.
+// INSERT, UPDATE and DELETE. UPDATE and DELETE buffer the child's rows before the first write, so
+// that they never see what they write. An INSERT streams them through a feed (feed.h). RETURNING is
+// kept until all is written, since the statement may still fail or run again.
 #include "exec/modify/modify_int.h"
 
 #include "exec/builders.h"
 #include "exec/insert.h"
+#include "exec/modify/feed.h"
 #include "exec/modify/row_claim.h"
 #include "exec/modify/row_shards.h"
 #include "exec/trigger/trigger.h"
 #include "sql/plan/partition.h"
-
-/* An INSERT of more rows from other tables than this streams in one thread instead. */
-#define BUFFER_ROWS_MAX 200000
 
 typedef struct ModifyStage {
     Stage stage;
     const Plan *plan;
     bool joins; /* UPDATE, DELETE: a row may come more than once */
     RowStore *returned;
+    WriteFeed feed;
 } ModifyStage;
 
 typedef struct ModifyState {
@@ -210,6 +208,7 @@ static Status modify_open(Worker *worker, Stage *stage, void **out)
     SqlType bytea = sql_type(OID_BYTEA);
 
     TRY(row_writer_new(worker, plan, &state->writer));
+    state->writer->load.feed = &self->feed;
     if (self->returned)
         TRY(returning_new(worker, self->plan, self->returned, &state->returning));
     if (plan->conflict && !plan->routing)
@@ -272,16 +271,18 @@ static bool needs_no_buffer(const Plan *plan)
     }
 }
 
-static bool reads_table(const Plan *plan, const Table *table)
+static bool wants_feed(const Plan *plan)
 {
-    if (plan == NULL)
-        return false;
-    bool subquery = false;
-    plan_each_expr((Plan *)plan, note_subquery, &subquery);
-    if (subquery ||
-        (plan->kind == PLAN_SCAN && plan->scan.table->relation_id == table->relation_id))
-        return true;
-    return reads_table(plan->children[0], table) || reads_table(plan->children[1], table);
+    return plan->kind == PLAN_MODIFY && plan->modify.kind == MODIFY_INSERT &&
+           (plan->children[0]->rows_estimate >= LOAD_ROWS_MIN ||
+            !needs_no_buffer(plan->children[0]));
+}
+
+const ModifyPlan *modify_fed_insert(const Plan *statement)
+{
+    while (statement->kind == PLAN_CTE)
+        statement = statement->children[1];
+    return wants_feed(statement) ? &statement->modify : NULL;
 }
 
 static RowStore *store_of(Query *query, const Plan *plan)
@@ -327,7 +328,6 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
     const Plan *child = plan->children[0];
     const ModifyPlan *modify = &plan->modify;
     ModifyStage *self = scope_new(query->scope, ModifyStage);
-    bool buffered = !needs_no_buffer(child);
 
     if (modify->has_returning)
         self->returned = store_of(query, plan);
@@ -338,17 +338,14 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
     self->plan = plan;
     self->joins = modify->kind != MODIFY_INSERT && modify->table->object.kind == OBJECT_TABLE &&
                   modify->has_join;
-    /* A routine sees the rows written before its call; the statement itself does not. */
-    if (query_runs_routines(query))
-        buffered = false;
-    if (buffered && modify->kind == MODIFY_INSERT && child->rows_estimate > BUFFER_ROWS_MAX &&
-        !modify->routing && !reads_table(child, modify->table)) {
-        buffered = false;
-        query->workers_max = 1;
-    }
     Stage *entry = stage_init(query, &self->stage, &modify_ops, NULL, true);
     query_add_step(query, modify_prepare, &self->stage);
-    if (buffered) {
+    /* A routine sees the rows written before its call; the statement itself does not. */
+    bool may_hold_rows = !query_runs_routines(query);
+    bool hides_writes = query_written(query) != query->env->snapshot;
+    if (may_hold_rows && hides_writes && wants_feed(plan)) {
+        TRY(build_feed(query, child, &self->feed, entry));
+    } else if (may_hold_rows && !needs_no_buffer(child)) {
         RowStore *buffer = store_of(query, child);
         TRY(build_plan(query, child, store_stage_new(query, buffer)));
         pipeline_add(query, store_source_new(query, store_ref(query, buffer)), entry);
@@ -437,6 +434,11 @@ Status inserter_open(Ctx *ctx, Scope *scope, const ExecEnv *env, const ModifyPla
     *out = inserter;
 done:
     return st;
+}
+
+void inserter_set_feed(Inserter *inserter, const WriteFeed *feed)
+{
+    inserter->writer->load.feed = feed;
 }
 
 Status inserter_batch(Ctx *ctx, Inserter *inserter, const Batch *rows)

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bulk loads: once an INSERT or COPY has written many rows, the next ones go straight into column
-// files (storage/write/load.h), as long as their keys ascend through room that the table has. From
-// the first that do not ascend on they wait for the statement's end, and are loaded in order then
-// (load_sort.c). Everything else is as for rows: indexes, foreign keys. A batch is given to the
-// load last, so that one that must wait for a lock has left nothing there.
+// Bulk loads: once an INSERT or COPY has written many rows, or knows that it will, the next ones go
+// straight into column files (storage/write/load.h), as long as their keys ascend through room that
+// the table has. From the first that do not ascend on they wait for the statement's end, and are
+// loaded in order then (load_sort.c). Everything else is as for rows: indexes, foreign keys. A
+// batch is given to the load last, so that one that must wait for a lock has left nothing there.
 #include "exec/modify/row_writer.h"
 
 #include "catalog/row_stamp.h"
 #include "catalog/table_layout.h"
 #include "exec/fast_paths.h"
+#include "exec/modify/feed.h"
+#include "exec/pool.h"
 #include "storage/write/load.h"
 #include "txn/writer_id.h"
 
-/* Fewer rows cost less as rows. */
-#define LOAD_ROWS_MIN 32768
-/* Hidden row ids that others then do not get; a file begins with each such block. */
-#define LOAD_IDS      1000000u
+/* Hidden row ids that others then do not get; a file begins with each such block, which fills
+   one file of the default size. */
+#define LOAD_IDS   (16 * 61440u)
 /* So often may sorted rows meet others that the table has; then all are written as rows. */
-#define BREAKS_MAX    16
+#define BREAKS_MAX 16
 
 Status row_load_take_ids(RowWriter *writer, uint32_t rows, uint64_t *first)
 {
@@ -38,30 +39,56 @@ done:
     return st;
 }
 
+static Status open_load(RowWriter *writer, bool keyed)
+{
+    RowLoad *self = &writer->load;
+    Status st = txn_load(writer->worker->ctx, writer->txn, self->table, keyed, &self->load);
+
+    if (st == OK && self->load)
+        table_load_set_runner(self->load, pool_task_runner(writer->worker->query->env));
+    return st;
+}
+
 Status row_load_begin(RowWriter *writer)
 {
     Worker *worker = writer->worker;
+    const ExecEnv *env = worker->query->env;
     const Table *table = writer->table;
+    bool is_large =
+        writer->inserted >= LOAD_ROWS_MIN || (writer->load.feed && writer->load.feed->is_large);
 
     /* Other parts of the statement may look at single rows of this one. */
-    if (writer->inserted < LOAD_ROWS_MIN || writer->load.tried || worker->query->env->written ||
-        !query_has_fast_paths(worker->query))
+    if (!is_large || writer->load.tried || env->written || !query_has_fast_paths(worker->query))
         return OK;
     writer->load.tried = true;
     StorageTable *columns = scope_new(worker->scope, StorageTable);
     *columns = table_in_columns(worker->scope, table);
+    /* A temporary table is read too seldom and kept too briefly for compression to pay. */
+    if (env->catalog && catalog_is_temp(env->catalog, &table->object) &&
+        !table_layout(table->options).names_compression)
+        columns->compression = COMPRESSION_NONE;
     writer->load.table = columns;
-    return txn_load(worker->ctx, writer->txn, columns, table->key_columns_count > 0,
-                    &writer->load.load);
+    return open_load(writer, table->key_columns_count > 0);
 }
 
-/* The keys as a column. */
-static void key_vector(const RowWriter *writer, uint32_t rows, Vector *out)
+/* The keys as a column. A short one is made with one load and one store, since most are short. */
+static void key_vector(RowWriter *writer, uint32_t rows, Vector *out)
 {
     vector_init_flat(out, writer->worker->batch, sql_type(OID_BYTEA), rows);
+    StrView *views = vector_flat(out, StrView);
+
+    strbuf_reserve(&writer->keys.bytes, sizeof(uint128_t));
     for (uint32_t row = 0; row < rows; row++) {
         Str key = byte_list_at(&writer->keys, row);
-        vector_flat(out, StrView)[row] = strview_make(key.ptr, key.len);
+        uint128_t bits;
+
+        if (key.len > STRVIEW_INLINE_MAX) {
+            views[row] = strview_make(key.ptr, key.len);
+            continue;
+        }
+        memcpy(&bits, key.ptr, sizeof bits);
+        bits = (bits & (((uint128_t)1 << 8 * key.len) - 1)) << 32 | key.len;
+        memcpy(&views[row], &bits, sizeof bits);
     }
 }
 
@@ -177,7 +204,7 @@ static Status load_sorted(RowWriter *writer)
         if (batch.rows_count == 0)
             break;
         if (!self->load && breaks < BREAKS_MAX)
-            TRY(txn_load(ctx, writer->txn, self->table, true, &self->load));
+            TRY(open_load(writer, true));
         if (self->load)
             TRY(try_fit(writer, &batch, NULL, &fit));
         if (fit == LOAD_FITS) {

@@ -21,6 +21,7 @@
 #include "txn/spot/append.h"
 #include "txn/writer_id.h"
 
+#define HIDDEN_KEY_BYTES 9
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
 // --- making -------------------------------------------------------------------------------------
@@ -250,6 +251,7 @@ static Status encode_hidden_keys(RowWriter *writer, uint32_t rows)
 {
     Status st = OK;
     Datum id = {.type = hidden_key.type};
+    StrBuf *bytes = &writer->keys.bytes;
     uint64_t first;
 
     if (writer->load.load)
@@ -257,11 +259,25 @@ static Status encode_hidden_keys(RowWriter *writer, uint32_t rows)
     else
         TRY(txn_take_row_ids(writer->worker->ctx, writer->txn, writer->table->relation_id, rows,
                              &first));
-    for (uint32_t row = 0; row < rows; row++) {
-        id.int64 = (int64_t)(first + row);
-        key_append_datum(&writer->keys.bytes, &hidden_key, &id);
-        writer->keys.ends[row] = writer->keys.bytes.len;
+    if (rows == 0)
+        goto done;
+    id.int64 = (int64_t)first;
+    key_append_datum(bytes, &hidden_key, &id);
+    /* The next keys have the same marker, and count on from its big-endian number. */
+    ASSERT(bytes->len == HIDDEN_KEY_BYTES);
+    strbuf_reserve(bytes, (size_t)(rows - 1) * HIDDEN_KEY_BYTES);
+    char *keys = bytes->ptr;
+    uint64_t number;
+    memcpy(&number, keys + 1, sizeof number);
+    number = __builtin_bswap64(number);
+    for (size_t row = 0, *ends = writer->keys.ends; row < rows; row++) {
+        uint64_t encoded = __builtin_bswap64(number + row);
+
+        keys[row * HIDDEN_KEY_BYTES] = keys[0];
+        memcpy(keys + row * HIDDEN_KEY_BYTES + 1, &encoded, sizeof encoded);
+        ends[row] = (row + 1) * HIDDEN_KEY_BYTES;
     }
+    bytes->len = (size_t)rows * HIDDEN_KEY_BYTES;
 done:
     return st;
 }

@@ -33,6 +33,7 @@ typedef struct RowLoad {
     struct TableLoad *load; /* NULL: they are written as rows */
     struct LoadSort *sort;  /* they wait there for their turn; NULL: their keys ascend */
     const struct StorageTable *table;
+    const WriteFeed *feed;    /* may be NULL */
     bool tried;               /* there is no second one */
     uint64_t next_id, end_id; /* hidden row ids that are its own */
 } RowLoad;
