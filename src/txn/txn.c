@@ -435,6 +435,11 @@ void txn_wait_in_place(Txn *txn, bool begins)
     txn->waits_in_place += begins ? 1 : -1;
 }
 
+void txn_decline_waits(Txn *txn, bool begins)
+{
+    txn->declines_waits = begins;
+}
+
 void txn_statement_abort(Txn *txn)
 {
     /* TXN-9: a wait outside a statement, as for a table lock, leaves earlier reads alone. */
@@ -515,7 +520,7 @@ Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVe
     if (UNLIKELY(txn->remote.is_delegated))
         return txn_lock_delegated(ctx, txn, tag, mode);
     note_request(txn, tag, mode);
-    switch (lock_acquire(txn->manager->locks, &txn->owner, tag, mode, true)) {
+    switch (lock_acquire(txn->manager->locks, &txn->owner, tag, mode, !txn->declines_waits)) {
     case LOCK_GRANTED: break;
     case LOCK_DEADLOCK: return deadlock(ctx, txn);
     case LOCK_QUEUED:
@@ -529,7 +534,7 @@ Status txn_take_lock(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode, TxnVe
         else
             TRY(txn_wait_here(ctx, txn, INT64_MAX));
         break;
-    case LOCK_BUSY: ASSERT(false);
+    case LOCK_BUSY: return STATUS_LOCK_WAIT;
     }
 done:
     return st;

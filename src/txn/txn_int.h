@@ -145,6 +145,7 @@ struct Txn {
     uint32_t consequences;               /* open ones; see txn_consequence_begin */
     const struct TxnNewerRow *newer_row; /* the innermost; NULL: none */
     uint32_t waits_in_place;             /* see txn_wait_in_place */
+    bool declines_waits;                 /* see txn_decline_waits */
     uint32_t claims_count;               /* see claim.h */
     bool is_restarted;                   /* by txn_restart */
     uint32_t row_restarts; /* how often its statements ran again after a wait for a row lock */

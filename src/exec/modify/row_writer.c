@@ -548,17 +548,103 @@ static uint32_t find_deferrable_arbiter(const RowWriter *writer)
     return at;
 }
 
-Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index **hit)
+/* The end of the indexes that follow the arbiters and are older than one of them. */
+static uint32_t older_indexes_end(const RowWriter *writer, Oid newest_arbiter)
+{
+    uint32_t end = writer->arbiters_count;
+
+    while (end < writer->indexes_count && writer->indexes[end].index->object.oid < newest_arbiter)
+        end++;
+    return end;
+}
+
+/* The newest arbiter, if the row has a unique key that is older and no arbiter; otherwise 0. */
+static Oid find_late_arbiter(const RowWriter *writer)
+{
+    const ConflictPlan *conflict = writer->plan->conflict;
+    Oid newest = 0;
+
+    if (relation_is_sharded(writer->table->relation_id))
+        return 0;
+    for (uint32_t i = 0; i < conflict->arbiters.count; i++) {
+        if (index_is_checked_later(conflict->arbiters.data[i]))
+            return 0;
+        newest = MAX(newest, conflict->arbiters.data[i]->object.oid);
+    }
+    for (uint32_t i = 0; i < writer->table->indexes_count; i++) {
+        const Index *index = writer->table->indexes[i];
+
+        if (index->unique && index->object.oid < newest && !is_arbiter(writer, index))
+            return newest;
+    }
+    return 0;
+}
+
+/* The entries of the indexes from `first` up to `end`, until one meets a row. */
+static Status try_insert_entries(RowWriter *writer, const Batch *rows, uint32_t first, uint32_t end,
+                                 const Index **hit)
+{
+    Status st = OK;
+
+    for (uint32_t i = first; st == OK && i < end && *hit == NULL; i++)
+        st = try_insert_entry(writer, &writer->indexes[i], rows, hit);
+    return st;
+}
+
+/* Inserts the keys of the arbiters, or else the row's other keys that precede `end`. */
+static Status try_insert_part(RowWriter *writer, const Batch *rows, bool arbiters, uint32_t end,
+                              const Index **hit)
+{
+    Status st = OK;
+    bool has_row = arbiters == (writer->clustered && is_arbiter(writer, writer->clustered));
+
+    if (arbiters)
+        TRY(try_insert_entries(writer, rows, 0, writer->arbiters_count, hit));
+    if (has_row && *hit == NULL)
+        TRY(try_insert_row(writer, rows, hit));
+    if (!arbiters)
+        TRY(try_insert_entries(writer, rows, writer->arbiters_count, end, hit));
+done:
+    return st;
+}
+
+/* PostgreSQL fills older indexes first, so a row that waits for one of their keys does not hold its
+   arbiter's yet. Here the arbiters come first, which keeps equal upserts from meeting in another
+   key. If the other keys are locked, the row gives up what it has and waits for them instead. */
+static Status try_insert_in_turns(RowWriter *writer, const Batch *rows, Oid newest_arbiter,
+                                  const Index **hit)
 {
     Status st = OK;
     TxnSavepoint savepoint = txn_savepoint(writer->txn);
+    uint32_t end = older_indexes_end(writer, newest_arbiter);
+
+    for (bool arbiters = true;; arbiters = !arbiters) {
+        if (!arbiters) /* a statement that ran again would begin with the arbiters */
+            txn_wait_in_place(writer->txn, true);
+        st = try_insert_part(writer, rows, arbiters, end, hit);
+        if (!arbiters)
+            txn_wait_in_place(writer->txn, false);
+        TRY(st);
+        txn_decline_waits(writer->txn, true);
+        st = try_insert_part(writer, rows, !arbiters, end, hit);
+        txn_decline_waits(writer->txn, false);
+        if (st != STATUS_LOCK_WAIT)
+            break;
+        txn_undo_insert(writer->txn, savepoint);
+    }
+    TRY(st);
+    TRY(try_insert_entries(writer, rows, end, writer->indexes_count, hit));
+done:
+    return st;
+}
+
+/* The arbiters first, then the row, then the other entries. */
+static Status try_insert_in_order(RowWriter *writer, const Batch *rows, const Index **hit)
+{
+    Status st = OK;
     uint32_t leading = writer->arbiters_count; /* indexes that precede the clustered one */
     uint32_t deferrable = find_deferrable_arbiter(writer);
 
-    ASSERT(rows->rows_count == 1);
-    *hit = NULL;
-    TRY(charge_quota(writer, rows));
-    TRY(row_writer_encode(writer, rows));
     if (deferrable < writer->indexes_count) {
         const Index *index = writer->indexes[deferrable].index;
 
@@ -568,12 +654,28 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
     } else if (writer->plan->conflict->arbiters.count == 0) {
         TRY(probe_keys(writer, rows, hit));
     }
-    for (uint32_t i = 0; i < leading && *hit == NULL; i++)
-        TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
+    TRY(try_insert_entries(writer, rows, 0, leading, hit));
     if (*hit == NULL)
         TRY(try_insert_row(writer, rows, hit));
-    for (uint32_t i = leading; i < writer->indexes_count && *hit == NULL; i++)
-        TRY(try_insert_entry(writer, &writer->indexes[i], rows, hit));
+    TRY(try_insert_entries(writer, rows, leading, writer->indexes_count, hit));
+done:
+    return st;
+}
+
+Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index **hit)
+{
+    Status st = OK;
+    TxnSavepoint savepoint = txn_savepoint(writer->txn);
+    Oid late_arbiter = find_late_arbiter(writer);
+
+    ASSERT(rows->rows_count == 1);
+    *hit = NULL;
+    TRY(charge_quota(writer, rows));
+    TRY(row_writer_encode(writer, rows));
+    if (late_arbiter)
+        TRY(try_insert_in_turns(writer, rows, late_arbiter, hit));
+    else
+        TRY(try_insert_in_order(writer, rows, hit));
     count_rows(writer, USAGE_INSERTED, *hit == NULL);
     if (*hit == NULL)
         TRY(log_changes(writer, MODIFY_INSERT, rows));

@@ -10,6 +10,9 @@
 
 /* Between a call with true and one with false, lock conflicts call the TxnWaiter. They nest. */
 void txn_wait_in_place(Txn *txn, bool begins);
+/* Between a call with true and one with false, a conflict for a local row or key is
+   STATUS_LOCK_WAIT at once, and the transaction is not queued for the lock. */
+void txn_decline_waits(Txn *txn, bool begins);
 /* Whether rows may be written before they are locked: see txn_lock_late. */
 bool txn_locks_late(const Txn *txn);
 
