@@ -135,5 +135,19 @@ def test_a_failure_leaves_neither_rows_nor_files(program):
         expect(file_bytes(server) == before, "files are left")
 
 
+def test_files_of_wide_tables_have_few_chunks(program):
+    columns, rows, chunks_max = 1500, 30000, 16384
+    with Server(program, "--memory-limit", "256MB") as server, Client(server) as c:
+        c.rows(f"CREATE TABLE t AS SELECT k, {', '.join(f'k::bigint AS c{i}' for i in range(1, columns))} "
+               f"FROM generate_series(1, {rows}) k")
+        expect(files_of(c, "t") > 1, "one file has all rows")
+        expect(files_of(c, "t", "max(row_groups)") * columns <= chunks_max, "a file has too many chunks")
+        largest = "SELECT path FROM dbaspot.files WHERE table_name = 't' ORDER BY row_groups DESC LIMIT 1"
+        before = c.value(largest)
+        c.rows("VACUUM t")
+        expect(c.value(largest) == before, "a full file was written again")
+        expect_rows(c, "t", rows, rows * (rows + 1) // 2)
+
+
 if __name__ == "__main__":
     main()

@@ -241,7 +241,8 @@ static void make_pending(Move *move, uint32_t segment, Str low)
 static bool is_small(const Move *move, const Segment *segment)
 {
     return segment->since <= move->snapshot.read_ts &&
-           (!segment->file || segment->file->rows_count < move->file_rows / SMALL_FILE_SHARE);
+           (!segment->file ||
+            ros_file_fullness(segment->file, move->file_rows) < move->file_rows / SMALL_FILE_SHARE);
 }
 
 /* The segment is small, and so is the one before it: both are written again, as one. */
@@ -300,13 +301,13 @@ static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
     TRY(look_for_news(ctx, move, at, enough, &news));
     if (news.count < enough)
         return keep(ctx, move, segment, news.count == 0);
-    if (file && file->rows_count >= move->file_rows / LARGE_SHARE &&
+    if (file && ros_file_fullness(file, move->file_rows) >= move->file_rows / LARGE_SHARE &&
         str_compare(news.first_key, file->last_key) > 0) {
         TRY(keep(ctx, move, segment, true));
         make_pending(move, at, news.first_key);
     } else {
         make_pending(move, at, segment.low);
-        move->rewritten_rows += file ? file->rows_count : 0;
+        move->rewritten_rows += file ? ros_file_fullness(file, move->file_rows) : 0;
     }
 done:
     return st;
@@ -718,14 +719,14 @@ static bool answer_request(Storage *storage)
 
 static bool is_scattered(const Storage *storage, const RosTable *table)
 {
-    uint32_t small_rows = storage->options.group_rows * (FILE_GROUPS / SMALL_FILE_SHARE);
+    uint32_t file_rows = storage->options.group_rows * FILE_GROUPS;
     const RosFile *before = NULL;
     bool small_before = false;
     uint32_t pairs = 0; /* that a move makes one of */
 
     for (uint32_t i = 0; i < table->segments_count; i++) {
         const RosFile *file = table->segments[i].file;
-        bool small = !file || file->rows_count < small_rows;
+        bool small = !file || ros_file_fullness(file, file_rows) < file_rows / SMALL_FILE_SHARE;
 
         pairs += small && small_before && (file || before);
         small_before = small;

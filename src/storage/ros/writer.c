@@ -2,7 +2,9 @@
 //
 // Writing tier 5: batches go to a Parquet writer; beside it the first key of each row group and the
 // last key of the file are kept for the manifest. A row group ends at its number of rows, or
-// earlier when its rows are large, since writers and scans hold a whole group in memory.
+// earlier when its rows are large, since writers and scans hold a whole group in memory. A file
+// ends at its number of rows too, or at a number of row groups that bounds its bytes and its
+// footer.
 #include "storage/ros/writer.h"
 
 #include "base/array.h"
@@ -13,6 +15,8 @@
 #define CHUNK_BYTES_MIN ((uint64_t)16 << 10)
 #define WIDE_ROW_BYTES  512
 #define WIDE_PAGE_ROWS  128
+#define FILE_GROUPS_MAX 64u
+#define FILE_CHUNKS_MAX 16384u
 
 struct RosWriter {
     RosWriterSpec spec;
@@ -37,6 +41,18 @@ struct RosWriter {
     Status sync_status;
     Ctx sync_ctx;
 };
+
+static uint32_t groups_max(const RowSchema *schema)
+{
+    return MAX(MIN(FILE_CHUNKS_MAX / (schema->columns_count + 1), FILE_GROUPS_MAX), 1u);
+}
+
+uint64_t ros_file_fullness(const RosFile *file, uint32_t file_rows)
+{
+    uint64_t by_groups = (uint64_t)file_rows * file->groups_count / groups_max(&file->schema);
+
+    return MAX(file->rows_count, by_groups);
+}
 
 static void sync_file(void *arg)
 {
@@ -275,6 +291,12 @@ static uint32_t fitting_rows(RosWriter *writer, const Batch *batch, uint32_t fir
     return rows;
 }
 
+static bool is_group_full(const RosWriter *writer)
+{
+    return array_last(&writer->groups).rows_count == writer->spec.group_rows ||
+           writer->group_bytes > writer->group_bytes_max;
+}
+
 /* Some rows from `first` on: no more than the group and the file have room for. */
 static Status add_some(Ctx *ctx, RosWriter *writer, const Batch *batch, uint32_t first,
                        uint32_t *added)
@@ -285,10 +307,7 @@ static Status add_some(Ctx *ctx, RosWriter *writer, const Batch *batch, uint32_t
 
     if (!writer->file)
         TRY(begin_file(ctx, writer, choose_page_rows(batch)));
-    bool fresh = writer->groups.count == 0 ||
-                 array_last(&writer->groups).rows_count == writer->spec.group_rows ||
-                 writer->group_bytes > writer->group_bytes_max;
-    if (fresh) {
+    if (writer->groups.count == 0 || is_group_full(writer)) {
         if (writer->group_bytes > writer->group_bytes_max)
             TRY(parquet_writer_end_group(ctx, writer->parquet));
         writer->group_bytes = 0;
@@ -324,7 +343,8 @@ Status ros_writer_add(Ctx *ctx, RosWriter *writer, const Batch *batch)
         Str last = key_at(batch, row + added - 1);
         strbuf_clear(&writer->last_key);
         strbuf_append_str(&writer->last_key, last);
-        if (writer->rows_count >= writer->spec.file_rows)
+        if (writer->rows_count >= writer->spec.file_rows ||
+            (writer->groups.count == groups_max(writer->spec.schema) && is_group_full(writer)))
             TRY(ros_writer_cut(ctx, writer));
     }
 done:

@@ -16,10 +16,13 @@ typedef struct RosWriterSpec {
     const uint32_t *bloom; /* ids of the columns that get Bloom filters */
     uint32_t bloom_count;
     uint32_t group_rows; /* rows a row group */
-    uint32_t file_rows;  /* more of them make another file */
+    uint32_t file_rows;  /* more of them make another file; so do many row groups of large rows */
 } RosWriterSpec;
 
 typedef struct RosWriter RosWriter;
+
+/* How full a file is, in rows out of `file_rows`. A file of large rows is full with fewer. */
+uint64_t ros_file_fullness(const RosFile *file, uint32_t file_rows);
 
 /* The spec's pointers must outlive the writer. When `scope` ends, files that nobody else holds are
    removed. */
