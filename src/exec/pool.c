@@ -497,9 +497,9 @@ static void finish_lent_task(void *pool, void *task)
     mem_free(task);
 }
 
-TaskRunner pool_task_runner(const ExecEnv *env)
+TaskRunner pool_task_runner(WorkerPool *pool, uint32_t threads)
 {
-    uint32_t tasks_max = env->pool && env->threads ? env->threads - 1 : 0;
+    uint32_t tasks_max = pool && threads ? threads - 1 : 0;
 
-    return (TaskRunner){start_lent_task, finish_lent_task, env->pool, tasks_max};
+    return (TaskRunner){start_lent_task, finish_lent_task, pool, tasks_max};
 }

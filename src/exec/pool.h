@@ -32,8 +32,8 @@ void pool_set_waiting(bool waits);
 /* Takes the task back if it has not begun, else waits for its end. */
 void pool_task_finish(WorkerPool *pool, PoolTask *task);
 
-/* For a lower layer: the threads that the environment allows besides the calling one. */
-TaskRunner pool_task_runner(const ExecEnv *env);
+/* For a lower layer: `threads` in all, with the calling one. `pool` may be NULL. */
+TaskRunner pool_task_runner(WorkerPool *pool, uint32_t threads);
 
 /* Another reference, which exec_pool_close gives up. */
 WorkerPool *pool_share(WorkerPool *pool);

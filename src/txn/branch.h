@@ -5,6 +5,7 @@
 #ifndef DBASPOT_TXN_BRANCH_H
 #define DBASPOT_TXN_BRANCH_H
 
+#include "base/task_runner.h"
 #include "txn/remote.h"
 
 /* The manager keeps all that can be read at *horizon, which must outlive it. */
@@ -50,6 +51,7 @@ typedef struct LoadTarget {
     /* False if a prepared transaction may have written the piece or its definition. */
     bool (*is_settled)(void *arg, RelationId piece);
     void *arg;
+    TaskRunner runner; /* encodes the files */
 } LoadTarget;
 Status txn_branch_load(Ctx *ctx, Txn *txn, LoadTarget target);
 /* Adds the files of a load image, for a piece that nobody else writes to. */

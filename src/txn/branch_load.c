@@ -109,7 +109,10 @@ static Status begin_load(Ctx *ctx, Scope *scope, Conversion *self)
     for (uint32_t i = 0; i < count; i++)
         columns[i] = i;
     self->codec = row_codec_new(scope, table->relation, columns, count);
-    return txn_load(ctx, self->txn, table, !self->is_new, &self->load);
+    Status st = txn_load(ctx, self->txn, table, !self->is_new, &self->load);
+    if (st == OK && self->load)
+        table_load_set_runner(self->load, self->target.runner);
+    return st;
 }
 
 /* A load hides older rows among its keys. Others write rows without a lock, such as those with a

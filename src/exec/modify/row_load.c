@@ -42,10 +42,11 @@ done:
 static Status open_load(RowWriter *writer, bool keyed)
 {
     RowLoad *self = &writer->load;
+    const ExecEnv *env = writer->worker->query->env;
     Status st = txn_load(writer->worker->ctx, writer->txn, self->table, keyed, &self->load);
 
     if (st == OK && self->load)
-        table_load_set_runner(self->load, pool_task_runner(writer->worker->query->env));
+        table_load_set_runner(self->load, pool_task_runner(env->pool, env->threads));
     return st;
 }
 

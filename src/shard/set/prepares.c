@@ -3,6 +3,7 @@
 // Prepared transactions of a set. One is logged as rows of RELATION_SHARD_PREPARES, each in its own
 // commit so that a large one does not hold up the log. Its writes and the deletion of these rows
 // are one commit (SHARD-4). The resolver thread finishes those that their coordinator has left.
+#include "exec/pool.h"
 #include "node/piece.h"
 #include "shard/set/participant.h"
 #include "storage/write/load_image.h"
@@ -109,10 +110,11 @@ static Status log_rows(Ctx *ctx, Participant *self, Prepare *prepare, Timestamp 
 {
     Status st = OK;
     ImageLog log = {.participant = self, .prepare = prepare, .set = writeset_new()};
+    LoadTarget target = {piece_describe_own, unlocked_is_settled, self,
+                         pool_task_runner(self->node->pool, self->node->threads)};
 
     if (!watch_is_active(self)) /* a load would make the move start again */
-        TRY(txn_branch_load(ctx, prepare->txn,
-                            (LoadTarget){piece_describe_own, unlocked_is_settled, self}));
+        TRY(txn_branch_load(ctx, prepare->txn, target));
     TRY(txn_branch_encode(ctx, prepare->txn, &(ImageSink){&log.unlogged, log_full_rows, &log}));
     TRY(log_full_rows(ctx, &log));
     TRY(log_row(ctx, &log, strbuf_str(&log.unlogged), true));
