@@ -44,7 +44,19 @@ def test_a_large_commit_is_not_copied_into_memory(program):
             node.rows(f"INSERT INTO t SELECT g, repeat('x', 2000) FROM generate_series(1, {rows}) g")
         print(f"{peak.megabytes} MB at the peak")
         expect_equal(node.rows("SELECT count(*) FROM t"), [[str(rows)]])
-        expect(peak.megabytes <= 2.5 * limit_mb, "too much memory")
+        expect(peak.megabytes <= 1.25 * limit_mb, "too much memory")
+
+
+def test_many_small_rows_on_many_shards(program):
+    limit_mb, rows = 128, 2000000
+    with ShardedCluster(program, size=0, flags=(*STEADY, "--memory-limit", f"{limit_mb}MB", "--threads", "2")) as cluster:
+        node = cluster.add()
+        node.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 12)")
+        with wire.AnonymousPeak(node.process) as peak:
+            node.rows(f"INSERT INTO t SELECT generate_series(1, {rows})")
+        print(f"{peak.megabytes} MB at the peak")
+        expect_equal(node.rows("SELECT count(*) FROM t"), [[str(rows)]])
+        expect(peak.megabytes <= limit_mb, "too much memory")
 
 
 if __name__ == "__main__":

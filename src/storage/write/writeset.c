@@ -27,6 +27,19 @@ WriteSet *writeset_new(void)
     return set;
 }
 
+static size_t runs_bytes(const WriteSet *set)
+{
+    return set->runs_cap * sizeof *set->runs;
+}
+
+static void free_runs(WriteSet *set)
+{
+    if (set->runs)
+        memory_pool_free(set->runs, runs_bytes(set), set->runs_home);
+    set->runs = NULL;
+    set->runs_cap = 0;
+}
+
 void writeset_free(WriteSet *set)
 {
     if (set == NULL)
@@ -35,7 +48,7 @@ void writeset_free(WriteSet *set)
     appenders_leave(set);
     delta_arena_free(&set->rows);
     delta_arena_free(&set->nodes);
-    mem_free(set->runs);
+    free_runs(set);
     mem_free(set);
 }
 
@@ -45,11 +58,8 @@ void writeset_clear(WriteSet *set)
     delta_arena_reset(&set->rows);
     delta_arena_reset(&set->nodes);
     delta_map_clear(&set->map);
-    if (set->runs_cap > RUN_WRITES_MAX) {
-        mem_free(set->runs);
-        set->runs = NULL;
-        set->runs_cap = 0;
-    }
+    if (set->runs_cap > RUN_WRITES_MAX)
+        free_runs(set);
     set->runs_count = 0;
     set->rows_end = NULL;
     set->has_dropped = false;
@@ -79,14 +89,13 @@ bool writeset_has_relation(const WriteSet *set, RelationId relation)
 
 size_t writeset_bytes(const WriteSet *set)
 {
-    return delta_arena_bytes(&set->rows) + delta_arena_bytes(&set->nodes) +
-           set->runs_cap * sizeof *set->runs;
+    return delta_arena_bytes(&set->rows) + delta_arena_bytes(&set->nodes) + runs_bytes(set);
 }
 
 size_t writeset_heap_bytes(const WriteSet *set)
 {
     return delta_arena_heap_bytes(&set->rows) + delta_arena_heap_bytes(&set->nodes) +
-           set->runs_cap * sizeof *set->runs;
+           (memory_home_is_backing(set->runs_home) ? 0 : runs_bytes(set));
 }
 
 uint64_t writeset_rows(const WriteSet *set)
@@ -151,6 +160,29 @@ static const DeltaVersion *version_after(const DeltaVersion *version)
     return (const DeltaVersion *)((const char *)version + bytes);
 }
 
+/* Writes that alternate between relations, as those to shards do, take a run each. So the runs
+   count against the pool like the rows. */
+static Status grow_runs(Ctx *ctx, WriteSet *set)
+{
+    uint32_t cap = MAX(2 * set->runs_cap, 8);
+    MemoryHome home;
+    WriteRun *runs = set->runs_cap > UINT32_MAX / 2
+                         ? NULL
+                         : memory_pool_alloc(set->rows.pool, alignof(max_align_t),
+                                             cap * sizeof *runs, runs_bytes(set), NULL, &home);
+
+    if (runs == NULL)
+        return memory_pool_raise(ctx, memory_pool_refusal());
+    if (set->runs)
+        memcpy(runs, set->runs, runs_bytes(set));
+    free_runs(set);
+    set->runs = runs;
+    set->runs_cap = cap;
+    set->runs_home = home;
+    return OK;
+}
+
+/* REQUIRES: there is room for another run. */
 static void add_to_run(WriteSet *set, DeltaRelation *relation, DeltaVersion *version,
                        Timestamp seen_ts)
 {
@@ -161,10 +193,6 @@ static void add_to_run(WriteSet *set, DeltaRelation *relation, DeltaVersion *ver
         last->first + last->count == version->commit_ts) {
         last->count++;
     } else {
-        if (set->runs_count == set->runs_cap) {
-            set->runs_cap = set->runs_cap ? set->runs_cap * 2 : 8;
-            set->runs = mem_realloc(set->runs, set->runs_cap * sizeof *set->runs);
-        }
         set->runs[set->runs_count++] =
             (WriteRun){version->commit_ts, 1, relation, seen_ts, version};
     }
@@ -202,6 +230,8 @@ static Status write(Ctx *ctx, WriteSet *set, RelationId id, const GenerationWrit
                      writeset_bytes(set));
         goto done;
     }
+    if (UNLIKELY(set->runs_count == set->runs_cap))
+        TRY(grow_runs(ctx, set));
     DeltaRelation *relation = delta_map_make(&set->map, &set->nodes, id);
     DeltaVersion *version = delta_arena_alloc(&set->rows, bytes);
     delta_version_init(version, write->key, write->row, write->tombstone);

@@ -31,6 +31,7 @@ struct WriteSet {
     WriteRun *runs; /* by number */
     uint32_t runs_count;
     uint32_t runs_cap;
+    MemoryHome runs_home;
     const char *rows_end;  /* where the last version ends: the next may continue its run */
     WriteMark next_number; /* only grows, also through rollbacks (WRITE-1) */
     uint64_t rollbacks_count;

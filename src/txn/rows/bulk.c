@@ -10,13 +10,16 @@
 #include "txn/lock_int.h"
 #include "txn/txn_int.h"
 
-#define ESCALATE_ROWS 50000
+#define ESCALATE_ROWS       50000
+/* The same for the first time, once the transaction has that many in all relations together. Else
+   each shard and each partition would take as much memory as a table. */
+#define ESCALATE_EARLY_ROWS 256
 /* About what a lock entry takes. So many bytes of a key count as another row. */
-#define ENTRY_BYTES   128
-#define SLOTS_MIN     1024u
+#define ENTRY_BYTES         128
+#define SLOTS_MIN           1024u
 /* 64 MiB. With more keys than these slots hold, all keys count as locked in the modes used. */
-#define SLOTS_MAX     (1u << 23)
-#define MODES_MASK    UINT64_C(0xFF)
+#define SLOTS_MAX           (1u << 23)
+#define MODES_MASK          UINT64_C(0xFF)
 
 struct Escalation {
     Escalation *next;       /* in the manager's list */
@@ -33,6 +36,8 @@ struct Escalation {
     bool has_all_keys; /* in these modes */
     uint64_t *slots;   /* a hash, with modes in its low byte; 0: free */
     uint32_t slots_count, keys_count;
+    MemoryHome slots_home;
+    MemoryPool *pool;
     bool has_range;
     StrBuf low, high; /* what was loaded, both inclusive */
 };
@@ -42,6 +47,12 @@ static LockTag tag_of(const Escalation *self)
     return (LockTag){LOCK_BULK, self->relation, {(const char *)self->name, sizeof self->name}};
 }
 
+static void free_slots(uint64_t *slots, uint32_t count, MemoryHome home)
+{
+    if (slots)
+        memory_pool_free(slots, count * sizeof *slots, home);
+}
+
 static void unref(Escalation *self)
 {
     if (atomic_fetch_sub(&self->refs, 1) > 1)
@@ -49,7 +60,7 @@ static void unref(Escalation *self)
     mutex_free(&self->mutex);
     strbuf_free(&self->low);
     strbuf_free(&self->high);
-    mem_free(self->slots);
+    free_slots(self->slots, self->slots_count, self->slots_home);
     mem_free(self);
 }
 
@@ -64,19 +75,38 @@ static uint64_t *find_slot(const Escalation *self, uint64_t hash)
     return &self->slots[at];
 }
 
+/* The sets are accessed at random, so they would be very slow in the pool's temporary files. Those
+   of one transaction may take half of the pool. */
+static bool has_room(const Escalation *self, uint32_t count)
+{
+    uint64_t all = count;
+
+    for (const Escalation *at = self->owner->bulk.owned; at; at = at->next_owned)
+        all += at == self ? 0 : at->slots_count;
+    return count <= SLOTS_MAX && all * sizeof *self->slots <= self->pool->bytes_max / 2;
+}
+
+/* Without room for more keys, all keys count as locked. */
 static void grow(Escalation *self)
 {
     uint64_t *old = self->slots;
-    uint32_t old_count = self->slots_count;
+    uint32_t old_count = self->slots_count, count = 2 * MAX(old_count, SLOTS_MIN);
+    MemoryHome old_home = self->slots_home;
+    size_t bytes = count * sizeof *old;
 
-    self->has_all_keys = old_count == SLOTS_MAX;
-    self->slots_count = self->has_all_keys ? 0 : MAX(4 * old_count, 2 * SLOTS_MIN);
-    self->slots = self->has_all_keys ? NULL : mem_alloc_zero(self->slots_count * sizeof *old);
+    self->slots = NULL;
+    if (has_room(self, count))
+        self->slots =
+            memory_pool_alloc(self->pool, alignof(max_align_t), bytes, 0, NULL, &self->slots_home);
+    self->has_all_keys = self->slots == NULL;
+    self->slots_count = self->slots ? count : 0;
+    if (self->slots)
+        memset(self->slots, 0, bytes);
     for (uint32_t i = 0; self->slots && i < old_count; i++) {
         if (old[i])
             *find_slot(self, old[i]) = old[i];
     }
-    mem_free(old);
+    free_slots(old, old_count, old_home);
 }
 
 static void add_key(Escalation *self, Str key, uint8_t mode)
@@ -119,6 +149,7 @@ static Escalation *publish(Txn *txn, RelationId relation, const uint64_t name[2]
     self->refs = 1;
     self->relation = relation;
     self->owner = txn;
+    self->pool = storage_pool(txn->manager->storage);
     memcpy(self->name, name, sizeof self->name);
     mutex_init(&self->mutex);
     LockTag tag = tag_of(self);
@@ -165,6 +196,7 @@ static void escalate(Txn *txn, BulkState *state)
         return;
     state->own = publish(txn, state->relation, name);
     state->is_loading = false;
+    state->has_escalated = true;
     if (lock_has_others(locks, &txn->owner, &intent)) {
         end_newest(txn);
         lock_release(locks, &txn->owner, txn->owner.held_count - 1);
@@ -173,8 +205,12 @@ static void escalate(Txn *txn, BulkState *state)
 
 void bulk_count_lock(Txn *txn, BulkState *state, Str key)
 {
-    state->rows_locked += 1 + (uint32_t)(key.len / ENTRY_BYTES);
-    if (state->rows_locked < ESCALATE_ROWS)
+    uint32_t rows = 1 + (uint32_t)(key.len / ENTRY_BYTES);
+
+    state->rows_locked += rows;
+    txn->bulk.rows_locked += rows;
+    bool is_early = !state->has_escalated && txn->bulk.rows_locked >= ESCALATE_ROWS;
+    if (state->rows_locked < (is_early ? ESCALATE_EARLY_ROWS : ESCALATE_ROWS))
         return;
     state->rows_locked = 0;
     escalate(txn, state);
@@ -356,6 +392,8 @@ void bulk_trim(Txn *txn, uint32_t keep)
         end_newest(txn);
     while (bulk->count && bulk->states[bulk->count - 1].held_at > keep)
         leave_newest(bulk);
+    if (bulk->count == 0)
+        bulk->rows_locked = 0;
 }
 
 void bulk_free(Txn *txn)

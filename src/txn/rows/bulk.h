@@ -28,6 +28,7 @@ typedef struct BulkState {
     uint32_t held_at;     /* the owner's held_count just after BULK_INTENT was taken */
     Escalation *own;      /* takes its row locks; NULL: the lock table does */
     bool is_loading;      /* a load was opened under `own` */
+    bool has_escalated;
     Escalation **foreign; /* frozen ones of other transactions */
     uint32_t foreign_count;
 } BulkState;
@@ -35,7 +36,8 @@ typedef struct BulkState {
 typedef struct BulkLocks {
     BulkState *states;
     uint32_t count, cap;
-    Escalation *owned; /* newest first */
+    Escalation *owned;    /* newest first */
+    uint64_t rows_locked; /* in the lock table, of all relations, counted as in BulkState */
 } BulkLocks;
 
 static inline BulkState *bulk_find(const BulkLocks *bulk, RelationId relation)
