@@ -6,6 +6,7 @@
 
 #include "catalog/acl.h"
 #include "catalog/large/large_object.h"
+#include "catalog/lookup.h"
 #include "catalog/routine/routine.h"
 #include "catalog/temporary.h"
 #include "catalog/types/row_type.h"
@@ -117,10 +118,11 @@ static Status change_all(Owned *owned)
     Status st = OK;
     Ddl *d = owned->d;
     LargeStore store = {d->ctx, d->scope, d->txn, d->env->exec.snapshot, d->bind->database};
+    ObjectList users = catalog_possible_users(d->catalog, d->scope, owned->role);
 
     owned->found.count = 0;
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        catalog_each(d->catalog, kinds[i], collect, owned);
+        object_list_each(&users, kinds[i], collect, owned);
     for (uint32_t i = 0; i < owned->found.count; i++) {
         Oid oid = owned->found.data[i];
         const Object *object = catalog_by_oid(d->catalog, oid);
