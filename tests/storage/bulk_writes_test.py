@@ -136,7 +136,7 @@ def test_a_failure_leaves_neither_rows_nor_files(program):
 
 
 def test_files_of_wide_tables_have_few_chunks(program):
-    columns, rows, chunks_max = 1500, 30000, 16384
+    columns, rows, chunks_max = 1500, 33000, 16384
     with Server(program, "--memory-limit", "256MB") as server, Client(server) as c:
         c.rows(f"CREATE TABLE t AS SELECT k, {', '.join(f'k::bigint AS c{i}' for i in range(1, columns))} "
                f"FROM generate_series(1, {rows}) k")
