@@ -2,7 +2,9 @@
 //
 // Writing tier 5: batches go to a Parquet writer; beside it the first key of each row group and the
 // last key of the file are kept for the manifest. A row group ends at its number of rows, or
-// earlier when its rows are large, since writers and scans hold a whole group in memory.
+// earlier when its rows are large, since writers and scans hold a whole group in memory. A file
+// ends at its number of rows too, or at a number of row groups that bounds its bytes and its
+// footer.
 #include "storage/ros/writer.h"
 
 #include "base/array.h"
@@ -13,6 +15,8 @@
 #define CHUNK_BYTES_MIN ((uint64_t)16 << 10)
 #define WIDE_ROW_BYTES  512
 #define WIDE_PAGE_ROWS  128
+#define FILE_GROUPS_MAX 64u
+#define FILE_CHUNKS_MAX 16384u
 
 struct RosWriter {
     RosWriterSpec spec;
@@ -29,7 +33,78 @@ struct RosWriter {
     uint64_t group_bytes_max;
     uint64_t group_bytes; /* of the last group */
     StrBuf last_key;
+    TaskRunner runner;
+    /* The file before, while a task syncs it. */
+    File *unsynced;
+    void *sync_task;
+    bool was_synced;
+    Status sync_status;
+    Ctx sync_ctx;
 };
+
+static uint32_t groups_max(const RowSchema *schema)
+{
+    return MAX(MIN(FILE_CHUNKS_MAX / (schema->columns_count + 1), FILE_GROUPS_MAX), 1u);
+}
+
+uint64_t ros_file_fullness(const RosFile *file, uint32_t file_rows)
+{
+    uint64_t by_groups = (uint64_t)file_rows * file->groups_count / groups_max(&file->schema);
+
+    return MAX(file->rows_count, by_groups);
+}
+
+static void sync_file(void *arg)
+{
+    RosWriter *writer = arg;
+
+    writer->sync_status = file_sync(&writer->sync_ctx, writer->unsynced);
+    writer->was_synced = true;
+}
+
+static void finish_sync_task(RosWriter *writer)
+{
+    if (writer->sync_task)
+        writer->runner.finish(writer->runner.pool, writer->sync_task);
+    writer->sync_task = NULL;
+}
+
+/* Makes the file before durable, and closes it. */
+static Status await_sync(Ctx *ctx, RosWriter *writer)
+{
+    if (!writer->unsynced)
+        return OK;
+    finish_sync_task(writer);
+    if (!writer->was_synced)
+        sync_file(writer);
+    file_close(writer->unsynced);
+    writer->unsynced = NULL;
+    if (writer->sync_status != OK)
+        error_adopt(ctx, &writer->sync_ctx);
+    return writer->sync_status;
+}
+
+/* Takes over the file that was being written. */
+static Status begin_sync(Ctx *ctx, RosWriter *writer)
+{
+    writer->unsynced = writer->file;
+    writer->file = NULL;
+    writer->was_synced = false;
+    if (writer->runner.tasks_max == 0)
+        return await_sync(ctx, writer);
+    writer->sync_task = writer->runner.start(writer->runner.pool, sync_file, writer);
+    return OK;
+}
+
+static void abandon_sync(void *arg)
+{
+    RosWriter *writer = arg;
+
+    finish_sync_task(writer);
+    if (writer->unsynced)
+        file_close(writer->unsynced);
+    ctx_free(&writer->sync_ctx);
+}
 
 static void unref_files(void *arg)
 {
@@ -93,8 +168,16 @@ Status ros_writer_open(Ctx *ctx UNUSED, Scope *scope, const RosWriterSpec *spec,
     strbuf_init_in(&writer->last_key, scope);
     scope_defer(scope, unref_files, writer);
     scope_defer(scope, abandon, writer);
+    ctx_init(&writer->sync_ctx);
+    scope_defer(scope, abandon_sync, writer);
     *out = writer;
     return OK;
+}
+
+void ros_writer_set_runner(RosWriter *writer, TaskRunner runner)
+{
+    ASSERT(!writer->sync_task);
+    writer->runner = runner;
 }
 
 static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
@@ -107,7 +190,8 @@ static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
                                     .group_rows = writer->spec.group_rows,
                                     .page_rows = page_rows,
                                     .sorted_columns = 1,
-                                    .lossless = true};
+                                    .lossless = true,
+                                    .runner = writer->runner};
 
     writer->id = atomic_fetch_add(&store->next_id, 1);
     char *path = ros_file_path(writer->scope, store, writer->spec.relation, writer->id);
@@ -136,13 +220,12 @@ Status ros_writer_cut(Ctx *ctx, RosWriter *writer)
         goto done;
     TRY(parquet_writer_finish(ctx, writer->parquet, &spec.bytes));
     spec.tail = parquet_writer_tail(writer->parquet);
-    TRY(file_sync(ctx, writer->file));
+    TRY(await_sync(ctx, writer));
     RosFile *file = ros_file_new(writer->spec.store, &spec);
     atomic_store(&file->obsolete, true);
     array_push(writer->scope, &writer->files, file);
-    file_close(writer->file);
-    writer->file = NULL;
     scope_close(writer->own);
+    TRY(begin_sync(ctx, writer));
 done:
     return st;
 }
@@ -159,6 +242,11 @@ static uint64_t string_bytes(const Batch *batch, uint32_t first, uint32_t rows)
     uint64_t bytes = 0;
 
     for (const Vector *v = batch->columns; v < batch->columns + batch->columns_count; v++) {
+        if (v->phys == PHYS_STRING && v->form == VECTOR_FLAT && !v->validity) {
+            for (uint32_t row = first; row < first + rows; row++)
+                bytes += ((const StrView *)v->values)[row].len;
+            continue;
+        }
         for (uint32_t row = first; phys_has_payload(v->phys) && row < first + rows; row++) {
             if (v->phys == PHYS_STRING && !vector_is_null(v, row))
                 bytes += vector_at(v, StrView, row).len;
@@ -203,6 +291,12 @@ static uint32_t fitting_rows(RosWriter *writer, const Batch *batch, uint32_t fir
     return rows;
 }
 
+static bool is_group_full(const RosWriter *writer)
+{
+    return array_last(&writer->groups).rows_count == writer->spec.group_rows ||
+           writer->group_bytes > writer->group_bytes_max;
+}
+
 /* Some rows from `first` on: no more than the group and the file have room for. */
 static Status add_some(Ctx *ctx, RosWriter *writer, const Batch *batch, uint32_t first,
                        uint32_t *added)
@@ -213,10 +307,7 @@ static Status add_some(Ctx *ctx, RosWriter *writer, const Batch *batch, uint32_t
 
     if (!writer->file)
         TRY(begin_file(ctx, writer, choose_page_rows(batch)));
-    bool fresh = writer->groups.count == 0 ||
-                 array_last(&writer->groups).rows_count == writer->spec.group_rows ||
-                 writer->group_bytes > writer->group_bytes_max;
-    if (fresh) {
+    if (writer->groups.count == 0 || is_group_full(writer)) {
         if (writer->group_bytes > writer->group_bytes_max)
             TRY(parquet_writer_end_group(ctx, writer->parquet));
         writer->group_bytes = 0;
@@ -252,7 +343,8 @@ Status ros_writer_add(Ctx *ctx, RosWriter *writer, const Batch *batch)
         Str last = key_at(batch, row + added - 1);
         strbuf_clear(&writer->last_key);
         strbuf_append_str(&writer->last_key, last);
-        if (writer->rows_count >= writer->spec.file_rows)
+        if (writer->rows_count >= writer->spec.file_rows ||
+            (writer->groups.count == groups_max(writer->spec.schema) && is_group_full(writer)))
             TRY(ros_writer_cut(ctx, writer));
     }
 done:
@@ -264,6 +356,7 @@ Status ros_writer_finish(Ctx *ctx, RosWriter *writer, RosFile *const **files, ui
     Status st = OK;
 
     TRY(ros_writer_cut(ctx, writer));
+    TRY(await_sync(ctx, writer));
     TRY(files_sync_dir(ctx, writer->spec.store->files, writer->spec.store->dir));
     *files = writer->files.data;
     *count = writer->files.count;

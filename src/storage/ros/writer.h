@@ -16,14 +16,19 @@ typedef struct RosWriterSpec {
     const uint32_t *bloom; /* ids of the columns that get Bloom filters */
     uint32_t bloom_count;
     uint32_t group_rows; /* rows a row group */
-    uint32_t file_rows;  /* more of them make another file */
+    uint32_t file_rows;  /* more of them make another file; so do many row groups of large rows */
 } RosWriterSpec;
 
 typedef struct RosWriter RosWriter;
 
+/* How full a file is, in rows out of `file_rows`. A file of large rows is full with fewer. */
+uint64_t ros_file_fullness(const RosFile *file, uint32_t file_rows);
+
 /* The spec's pointers must outlive the writer. When `scope` ends, files that nobody else holds are
    removed. */
 Status ros_writer_open(Ctx *ctx, Scope *scope, const RosWriterSpec *spec, RosWriter **out);
+/* Files that begin from now on are encoded and synced by the runner's tasks. */
+void ros_writer_set_runner(RosWriter *writer, TaskRunner runner);
 /* The schema's columns, then the keys, ascending from call to call. */
 Status ros_writer_add(Ctx *ctx, RosWriter *writer, const Batch *batch);
 /* Ends the current file, so that the next row begins another. */
