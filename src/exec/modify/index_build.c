@@ -13,6 +13,7 @@
 #include "exec/index/inverted_sort.h"
 #include "exec/index/pending.h"
 #include "exec/modify/backfill.h"
+#include "exec/pool.h"
 #include "exec/sorter.h"
 #include "storage/table/table_each.h"
 #include "storage/write/load.h"
@@ -32,8 +33,8 @@ typedef struct Build {
     InvertedSort *inverted; /* instead of the sorter */
     uint64_t sorted_count;
     StorageTable files; /* all zero: the index has none */
-    Str duplicate;     /* the row of a second entry with one key */
-    EntrySum expected; /* of a check */
+    Str duplicate;      /* the row of a second entry with one key */
+    EntrySum expected;  /* of a check */
 } Build;
 
 enum { ENTRY_KEY, ENTRY_VALUE, ENTRY_COLUMNS };
@@ -311,6 +312,8 @@ static Status load_entries(void *arg)
     TRY(txn_load(worker->ctx, build->rows.writer.txn, &build->files, false, &load));
     if (!load)
         return OK;
+    table_load_set_runner(load,
+                          pool_task_runner(worker->query->env->pool, worker->query->env->threads));
     while (build->written.count) {
         TRY(entries_encode(worker->ctx, worker->batch, &build->written, &batch));
         TRY(table_load_fits(worker->ctx, load, &batch.columns[batch.columns_count - 1],
@@ -344,7 +347,7 @@ static Status build_whole(Build *build)
 
     if (index_has_files(index))
         build->files = index_in_columns(worker->scope, catalog_storage(worker->query->env->catalog),
-                                    build->spec->table, index);
+                                        build->spec->table, index);
     if (index_has_files(index) && index_is_inverted(index))
         TRY(inverted_sort_run(worker->query, build->spec, &build->inverted));
     else
