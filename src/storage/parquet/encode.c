@@ -14,6 +14,9 @@
 #define GAIN_PERCENT_MAX   80
 /* The same for compression in a table's file, which scans would otherwise undo for nothing. */
 #define PACKED_PERCENT_MAX 90
+/* Setting up for a page of small values takes longer than decoding it, so it must also save this.
+ */
+#define SAVED_BITS_MIN     4
 #define SAMPLED_PAGES_MIN  8
 /* The sizes of encodings are estimated from about so many pages. */
 #define ESTIMATED_PAGES    4u
@@ -532,7 +535,9 @@ static Status choose_compression(Ctx *ctx, ColumnEncoder *encoder, const uint32_
         plain_bytes += encoder->page.len;
         packed_bytes += packed.len;
     }
-    if (100 * packed_bytes > PACKED_PERCENT_MAX * plain_bytes)
+    uint64_t values = (uint64_t)buffer->pages.data[count / 2].count * count;
+    if (100 * packed_bytes > PACKED_PERCENT_MAX * plain_bytes ||
+        8 * (plain_bytes - packed_bytes) < SAVED_BITS_MIN * values)
         chunk->compression = COMPRESSION_NONE;
 done:
     return st;
