@@ -9,6 +9,8 @@
 #include "sql/plan/traits.h"
 
 #define PARTS_PER_WORKER 4
+/* With less memory, a worker finds few rows for each term, and spills far more for each entry. */
+#define WORKER_BYTES_MIN ((size_t)16 << 20)
 /* A batch of entries ends when its keys take more. */
 #define BATCH_BYTES      ((size_t)256 << 10)
 
@@ -113,7 +115,9 @@ static uint32_t count_workers(const Query *query, const IndexBuild *spec)
 
     for (uint32_t i = 0; spec->exprs && i < spec->index->columns_count; i++)
         is_serial |= needs_one_thread(spec->exprs[i]);
-    return is_serial ? 1 : query->workers_max;
+    size_t affordable = MAX(query->env->work_mem / WORKER_BYTES_MIN, (size_t)2);
+
+    return is_serial ? 1 : (uint32_t)MIN(affordable, (size_t)query->workers_max);
 }
 
 // --- merging ------------------------------------------------------------------------------------
@@ -155,6 +159,7 @@ Status inverted_sort_run(Query *query, const IndexBuild *spec, InvertedSort **ou
     InvertedSort *self = *out = scope_new(query->scope, InvertedSort);
     uint32_t workers = count_workers(query, spec);
 
+    query->workers_max = workers; /* they share the memory */
     self->query = query;
     self->spec = spec;
     self->parts = scope_new(query->scope, KeyRange);

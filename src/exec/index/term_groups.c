@@ -9,7 +9,7 @@
 /* More would no longer fit a processor's cache. */
 #define GROUPED_BYTES_MAX ((size_t)8 << 20)
 /* Buffers grow by doubling, and leave the rest of the worker's memory to the sorter. */
-#define MEMORY_SHARE      8
+#define MEMORY_SHARE      4
 #define BLOCK_BYTES       ((size_t)8 << 10)
 #define BLOCKS_PER_BATCH  256u
 #define SLOTS_MIN         256u
@@ -17,6 +17,7 @@
 
 /* An array that is charged to the query. */
 typedef struct Buffer {
+    Scope *scope; /* given back when it grows */
     void *data;
     size_t used, capacity; /* bytes */
 } Buffer;
@@ -56,13 +57,16 @@ struct TermGroups {
 static Status grow(TermGroups *self, Buffer *buffer, size_t more)
 {
     size_t capacity = MAX(2 * buffer->capacity, MAX(buffer->used + more, (size_t)1024));
+    Scope *scope = scope_open(self->scope, "buffer");
     void *data;
-    Status st = scope_alloc_data(self->worker->ctx, self->scope, capacity, &data);
+    Status st = scope_alloc_data(self->worker->ctx, scope, capacity, &data);
 
     if (st != OK)
         return st;
     if (buffer->used)
         memcpy(data, buffer->data, buffer->used);
+    scope_close(buffer->scope);
+    buffer->scope = scope;
     buffer->data = data;
     buffer->capacity = capacity;
     return OK;
