@@ -16,7 +16,7 @@
 #define PACKED_PERCENT_MAX 90
 /* Setting up for a page of small values takes longer than decoding it, so it must also save this.
  */
-#define SAVED_BITS_MIN     4
+#define SAVED_BITS_MIN     2
 #define SAMPLED_PAGES_MIN  8
 /* The sizes of encodings are estimated from about so many pages. */
 #define ESTIMATED_PAGES    4u
