@@ -6,9 +6,7 @@
 #include "exec/result_store.h"
 
 #include "base/array.h"
-#include "os/file.h"
-
-#include <stdio.h>
+#include "exec/temp_file.h"
 
 /* A batch is in memory, or `bytes` of the file from `at` on. */
 typedef struct StoredBatch {
@@ -41,7 +39,7 @@ static void close_store(void *arg)
 {
     ResultStore *store = arg;
 
-    file_close(store->file);
+    temp_file_close(store->file);
     quota_spill_close(&store->quota);
 }
 
@@ -77,23 +75,6 @@ static size_t string_bytes(const Vector *v, uint32_t rows)
     return bytes;
 }
 
-/* The file has no name any more when it is first written: nothing is left behind by a crash. */
-static Status open_file(Ctx *ctx, ResultStore *store)
-{
-    static _Atomic uint64_t counter;
-    Status st = OK;
-    char path[1024];
-
-    snprintf(path, sizeof path, "%s/result-%llu", store->temp_dir,
-             (unsigned long long)atomic_fetch_add(&counter, 1));
-    TRY(files_make_dir(ctx, store->files, store->temp_dir));
-    TRY(file_open(ctx, store->files, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE,
-                  &store->file));
-    TRY(files_unlink(ctx, store->files, path));
-done:
-    return st;
-}
-
 static void pack_column(StrBuf *out, const Vector *v, uint32_t rows)
 {
     uint64_t has_nulls = v->validity != NULL;
@@ -115,7 +96,7 @@ static Status write_batch(Ctx *ctx, ResultStore *store, StoredBatch *stored)
 
     strbuf_init(&bytes);
     if (store->file == NULL)
-        TRY(open_file(ctx, store));
+        TRY(temp_file_open(ctx, store->files, store->temp_dir, &store->file));
     for (uint32_t i = 0; i < stored->columns_count; i++)
         pack_column(&bytes, &stored->columns[i], stored->rows_count);
     stored->at = store->file_bytes;

@@ -8,10 +8,8 @@
 
 #include "base/compress.h"
 #include "base/memory.h"
-#include "os/file.h"
+#include "exec/temp_file.h"
 #include "txn/quota.h"
-
-#include <stdio.h>
 
 #define BLOCK_BYTES     (64u << 10)
 #define SPILL_BYTES_MIN ((size_t)256 << 10)
@@ -59,26 +57,17 @@ static void close_file(void *arg)
 {
     SpillFile *file = arg;
 
-    file_close(file->file);
+    temp_file_close(file->file);
     quota_spill_close(&file->quota);
     strbuf_free(&file->buffer);
 }
 
 Status spill_open_unnamed(Worker *worker, File **out)
 {
-    static _Atomic uint64_t counter;
-    Status st = OK;
-    Files *files = worker->query->env->temp_files;
-    char path[1024];
+    const ExecEnv *env = worker->query->env;
 
     ASSERT(spill_is_possible(worker->query));
-    snprintf(path, sizeof path, "%s/spill-%llu", worker->query->env->temp_dir,
-             (unsigned long long)atomic_fetch_add(&counter, 1));
-    TRY(files_make_dir(worker->ctx, files, worker->query->env->temp_dir));
-    TRY(file_open(worker->ctx, files, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, out));
-    TRY(files_unlink(worker->ctx, files, path));
-done:
-    return st;
+    return temp_file_open(worker->ctx, env->temp_files, env->temp_dir, out);
 }
 
 Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, SpillFile **out)

@@ -19,7 +19,7 @@ bool spill_is_possible(const Query *query);
 /* Bytes that an operator may hold in each worker before it spills. */
 size_t spill_threshold(const Query *query);
 
-/* A temporary file that has no name. The caller closes it, also after an error. */
+/* A temporary file that has no name. The caller gives it to temp_file_close. */
 Status spill_open_unnamed(Worker *worker, struct File **out);
 /* Closed with the scope. Tuples have the layout, and `header_bytes` of the owner's first. */
 Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, SpillFile **out);

@@ -29,6 +29,8 @@
 
 /* Files of the node itself, and spare ones, beside one a connection. */
 #define FILES_RESERVED 1024
+/* Each worker of a spilled join takes 64, and queries get half (exec/temp_file.h). */
+#define FILES_WANTED   65536u
 /* The heap of a server that does nothing, which memory_limit leaves out. */
 #define PROGRAM_BYTES  ((size_t)8 << 20)
 #define FREED_MS_MAX   2000
@@ -587,8 +589,8 @@ static void set_limits(Server *server)
 {
     uint64_t conns = (uint64_t)settings_int(server->settings, SETTING_MAX_CONNECTIONS);
     bool is_clustered = settings_string(server->settings, SETTING_CLUSTER_LISTEN).len > 0;
-    uint64_t files =
-        sysinfo_raise_files_limit(FILES_RESERVED + (is_clustered ? 2 + MEMBERS_MAX : 2) * conns);
+    uint64_t files = sysinfo_raise_files_limit(
+        MAX(FILES_WANTED, FILES_RESERVED + (is_clustered ? 2 + MEMBERS_MAX : 2) * conns));
     uint64_t reserved = MIN(FILES_RESERVED, files / 2);
 
     /* Some more than may have sessions: those are told so. */

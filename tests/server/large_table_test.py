@@ -148,7 +148,7 @@ def probe_ranges(client):
 
 
 def test_an_index_probe_reads_a_row_file(program):
-    with Server(program, "--cache-limit", "1MB", "--row-group-rows", "32000") as server, Client(server) as client:
+    with Server(program, "--cache-limit", "600kB", "--row-group-rows", "32000") as server, Client(server) as client:
         client.rows(f"""CREATE TABLE coded (id int PRIMARY KEY, code int, owner int, filler text);
                         INSERT INTO coded SELECT i, i * 7919 % {ROWS}, i % {ROWS // 8}, md5(i::text)
                         FROM generate_series(0, {ROWS - 1}) i""")
@@ -270,6 +270,24 @@ def test_reads_from_disk_leave_the_event_loop(program):
         expect(reads >= len(numbers) and read_bytes < 100 * len(numbers), f"{reads} reads; {read_bytes} bytes on the loops")
         expect(client.rows("SELECT count(*), max(n) FROM item WHERE n > 0") == [[str(len(numbers)), "1"]],
                "an update was lost or repeated")
+
+
+def test_spilled_joins_leave_descriptors_for_the_log(program):
+    with Server(program, "--log-segment-size", "1MB", files_max=1024) as server, Client(server) as greedy:
+        greedy.rows("CREATE TABLE t AS SELECT md5(i::text) AS word FROM generate_series(1, 20000) i;"
+                    "SET work_mem = '64kB'")
+        greedy.rows("BEGIN")
+        errors = [error_of(greedy.run(f"SAVEPOINT s; DECLARE c{n} CURSOR FOR SELECT * FROM t a JOIN t b USING (word);"
+                                      f"FETCH c{n}; SAVEPOINT s")) and greedy.rows("ROLLBACK TO s") is not None
+                  for n in range(40)]
+        answer = greedy.run("DECLARE last CURSOR FOR SELECT * FROM t a JOIN t b USING (word); FETCH last")
+        expect(not errors[0] and error_of(answer) == "54000", f"{errors}, {answer}")
+        with Client(server) as client:
+            client.rows("CREATE TABLE big (body text)")
+            for _ in range(30):
+                client.rows("INSERT INTO big SELECT md5(i::text) FROM generate_series(1, 3000) i")
+        greedy.rows("ROLLBACK")
+        expect(greedy.value("SELECT count(*) FROM t a JOIN t b USING (word)") == "20000", "the files are not given back")
 
 
 TYPES = ("i % 3 = 0", "i::int2 / 7", "i::int8 * i", "i / 3.0::float4", "(i / 7.0)::numeric(12, 3)", "i / 7.0",

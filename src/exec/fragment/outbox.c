@@ -5,6 +5,7 @@
 // temporary file. Thread-safe.
 #include "exec/fragment/fragment_int.h"
 #include "exec/spill.h"
+#include "exec/temp_file.h"
 #include "os/file.h"
 
 #define CHUNK_BYTES_MIN ((size_t)4 << 10)
@@ -37,7 +38,7 @@ static void outbox_close(void *arg)
 
     for (uint32_t i = 0; i < outbox->lists_count; i++)
         strbuf_free(&outbox->lists[i].open);
-    file_close(outbox->file);
+    temp_file_close(outbox->file);
     mutex_free(&outbox->mutex);
 }
 
