@@ -167,7 +167,9 @@ bool entries_find_range(const RosFile *file, const KeyRange *range, uint32_t *lo
     if (!range->has_high || (group + 1 < file->groups_count &&
                              str_compare(range->high, file->groups[group + 1].first_key) > 0))
         return false;
-    const Chunk *keys = ros_file_is_cached(file, group, VALUE_COLUMN) ? ros_file_peek(file, group, ROS_KEY_COLUMN) : NULL;
+    const Chunk *keys = ros_file_is_cached(file, group, VALUE_COLUMN)
+                            ? ros_file_peek(file, group, ROS_KEY_COLUMN)
+                            : NULL;
     if (!keys)
         return false;
     uint32_t first = bisect(keys, range->low, 0, keys->rows_count);

@@ -10,6 +10,8 @@
 
 /* More rows of one row group come faster from its columns. */
 #define ROW_FILE_ROWS_MAX 128u
+/* Finding so many keys takes about as long as decoding those of a row group. */
+#define ROW_FILE_KEYS_MAX 256u
 
 static inline bool row_file_exists(const RosFile *file)
 {

@@ -26,7 +26,8 @@ typedef struct Gathering {
     const Gathered *base; /* the set before, or NULL */
     Scope *own;           /* of what is needed meanwhile */
     Scope *cached;
-    const Chunk *file_keys;
+    const Chunk *file_keys; /* pinned; NULL until they are needed */
+    uint32_t found_count;
     ARRAY(Str) keys;
     ARRAY(Str) rows;
     ARRAY(NewsPlace) places;
@@ -35,6 +36,22 @@ typedef struct Gathering {
 
 /* --- rows ----------------------------------------------------------------------------------- */
 
+static Status find_in_file(Ctx *ctx, Gathering *self, Str key, uint32_t *row, bool *exact)
+{
+    Status st = OK;
+    RosFile *file = self->spec->file;
+    uint32_t group = self->spec->group;
+
+    if (!self->file_keys && row_file_exists(file) && self->found_count++ < ROW_FILE_KEYS_MAX &&
+        !ros_file_is_cached(file, group, ROS_KEY_COLUMN))
+        return ros_rows_find(ctx, file, group, key, row, exact);
+    if (!self->file_keys)
+        TRY(ros_file_pin(ctx, file, group, ROS_KEY_COLUMN, &self->file_keys));
+    *row = ros_keys_find(self->file_keys, key, 0, self->file_keys->rows_count, exact);
+done:
+    return st;
+}
+
 static Status add_row(Ctx *ctx, Gathering *self, Str key, Str row, NewsPlace place)
 {
     Status st = OK;
@@ -42,7 +59,9 @@ static Status add_row(Ctx *ctx, Gathering *self, Str key, Str row, NewsPlace pla
     void *bytes;
 
     if (place == NEWS_PLACE_UNKNOWN) {
-        uint32_t at = ros_keys_find(self->file_keys, key, 0, self->file_keys->rows_count, &exact);
+        uint32_t at;
+
+        TRY(find_in_file(ctx, self, key, &at, &exact));
         place = news_place(at, exact);
     }
     if (!row.ptr && place % 2 == 0)
@@ -67,14 +86,11 @@ static Status add_rows(Ctx *ctx, Gathering *self)
     /* Nobody's own writes, and nobody reads them yet. */
     Snapshot snapshot = {.view = self->snapshot->view, .read_ts = self->snapshot->read_ts};
     NewsReader *reader = news_reader_new(self->own);
-    const Chunk *keys = NULL;
     NewsBlock block;
 
     spec.range = spec.whole;
     spec.file = NULL;
     spec.wanted = NULL;
-    TRY(ros_file_pin(ctx, self->spec->file, spec.group, ROS_KEY_COLUMN, &keys));
-    self->file_keys = keys;
     TRY(news_open_on(ctx, self->own, reader, &snapshot, &spec, self->base));
     do {
         TRY(news_next(ctx, reader, BATCH_ROWS_MAX, &block));
@@ -83,8 +99,8 @@ static Status add_rows(Ctx *ctx, Gathering *self)
                         block.places ? block.places[i] : NEWS_PLACE_UNKNOWN));
     } while (!block.is_last);
 done:
-    if (keys)
-        column_cache_unpin(keys);
+    if (self->file_keys)
+        column_cache_unpin(self->file_keys);
     return st;
 }
 

@@ -49,6 +49,7 @@ struct TableWalk {
     /* The keys of the group that was last looked into, pinned. */
     const Chunk *group_keys;
     uint32_t keys_group;
+    uint32_t found_count; /* of its keys, without them */
     /* The step; room for `step_max` rows. */
     uint32_t step_max;
     uint32_t *file_rows, *new_at, *gathered, *gathered_at;
@@ -220,7 +221,7 @@ static Status open_segment(Ctx *ctx, TableWalk *walk)
     scope_reset(walk->part);
     walk->file = segment_file(segment, walk->snapshot->read_ts);
     walk->low = walk->high = 0;
-    walk->checked_group = UINT32_MAX;
+    walk->checked_group = walk->keys_group = UINT32_MAX;
     if (walk->file)
         TRY(find_file_rows(ctx, walk));
     walk->few = walk->high - walk->low <= ROW_FILE_ROWS_MAX;
@@ -454,8 +455,10 @@ static Status pin_keys(Ctx *ctx, TableWalk *walk, uint32_t group)
     if (walk->group_keys && walk->keys_group == group)
         goto done;
     unpin_keys(walk);
+    walk->found_count = walk->keys_group == group ? walk->found_count + 1 : 0;
     /* A walk that has taken only short steps may end soon, as with LIMIT. */
-    if (walk->few || walk->step_max <= ROW_FILE_ROWS_MAX)
+    if (walk->few || walk->step_max <= ROW_FILE_ROWS_MAX ||
+        (row_file_exists(walk->file) && walk->found_count < ROW_FILE_KEYS_MAX))
         TRY(ros_rows_pin_keys(ctx, walk->file, group, 1, &walk->group_keys));
     else
         TRY(ros_file_pin(ctx, walk->file, group, ROS_KEY_COLUMN, &walk->group_keys));
