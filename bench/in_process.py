@@ -15,16 +15,17 @@ def load(directory: str, program: str, with_duckdb: bool) -> ctypes.CDLL:
     build, path = Path(program).parent, Path(directory, "cases.so")
     if not (build / "libdbaspot.so").exists():
         sys.exit(f"{build}/libdbaspot.so is missing: run `make release`")
-    subprocess.run(["cc", "-O2", "-Wall", "-Werror", "-shared", "-fPIC", "-o", path, *sorted(BENCH.glob("embedded/*.c")),
-                    f"-I{BENCH.parent}/include", f"-L{build}", "-ldbaspot", "-lsqlite3", "-ldl", f"-Wl,-rpath,{build}"],
-                   check=True)
+    subprocess.run(["cc", "-O2", "-Wall", "-Werror", "-shared", "-fPIC", "-o", path,
+                    *sorted(BENCH.glob("embedded/*.c")), f"-I{BENCH.parent}/include", f"-L{build}",
+                    "-ldbaspot", "-lsqlite3", "-ldl", f"-Wl,-rpath,{build}"], check=True)
     library = ctypes.CDLL(str(path))
     library.bench_open.restype = library.bench_attach.restype = ctypes.c_void_p
     library.bench_open.argtypes = [ctypes.c_char_p, ctypes.c_char_p, ctypes.c_int, ctypes.c_int64]
     library.bench_attach.argtypes = [ctypes.c_char_p, ctypes.c_char_p, ctypes.c_int]
     library.bench_run.restype = library.bench_random.restype = ctypes.c_double
     library.bench_run.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_double]
-    library.bench_random.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int64, ctypes.c_double]
+    library.bench_random.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int64,
+                                     ctypes.c_double]
     library.bench_close.argtypes = library.bench_version.argtypes = [ctypes.c_void_p]
     library.bench_version.restype = ctypes.c_char_p
     if with_duckdb:

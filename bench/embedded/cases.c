@@ -114,6 +114,12 @@ static double repeat(Bench *bench, const char *sql, int64_t expected, double sec
 }
 
 /* Random keys, from a small generator of its own that is the same for all. */
+static int64_t next_key(uint64_t *state, int64_t end)
+{
+    *state ^= *state << 13, *state ^= *state >> 7, *state ^= *state << 17;
+    return (int64_t)(*state % (uint64_t)end);
+}
+
 static double get(Bench *bench, int in_transaction, double seconds)
 {
     void *stmt = bench->peer->prepare(bench->db, "SELECT n FROM t WHERE id = $1");
@@ -125,8 +131,7 @@ static double get(Bench *bench, int in_transaction, double seconds)
         bench->peer->run(bench->db, "BEGIN");
     do {
         for (int i = 0; i < 1000; i++, count++) {
-            random ^= random << 13, random ^= random >> 7, random ^= random << 17;
-            int64_t id = (int64_t)(random % (uint64_t)bench->rows);
+            int64_t id = next_key(&random, bench->rows);
             check(bench, bench->peer->execute(stmt, &id, 1), id % 100);
         }
     } while ((end = now()) < begin + seconds);
@@ -140,11 +145,12 @@ static double get(Bench *bench, int in_transaction, double seconds)
 double bench_random(Bench *bench, const char *sql, int64_t end, double seconds)
 {
     void *stmt = bench->peer->prepare(bench->db, sql);
+    static uint64_t random = 88172645463325252u; /* goes on, so that no turn repeats keys */
     double begin = now(), ended;
     int64_t count = 0;
 
     for (; (ended = now()) < begin + seconds; count++)
-        bench->peer->execute(stmt, (int64_t[]){random() % end}, 1);
+        bench->peer->execute(stmt, (int64_t[]){next_key(&random, end)}, 1);
     bench->peer->finish(stmt);
     return (double)count / (ended - begin);
 }
