@@ -157,6 +157,12 @@ static bool is_one_run(const WalkRows *rows)
            rows->gathered_count == 0;
 }
 
+/* One run of the file has all places. New rows can only have replaced some of its rows. */
+static bool is_covered_by_run(const WalkRows *rows)
+{
+    return !rows->file_rows && rows->runs_count == 1 && rows->runs->count == rows->count;
+}
+
 /* Buffers for what the step has; those that were outgrown stay in the scope. */
 static void make_room(Scope *scope, ColumnSet *set, uint32_t rows, const WalkRows *from)
 {
@@ -351,7 +357,7 @@ static Status read_uncached(Ctx *ctx, TableScan *scan, ColumnSet *set, const Wal
     if (set->few)
         return read_few(ctx, scan, set, rows);
     uint32_t *places =
-        is_one_run(rows) ? NULL : scope_new_scratch(set->step, uint32_t, rows->count);
+        is_covered_by_run(rows) ? NULL : scope_new_scratch(set->step, uint32_t, rows->count);
     WalkRun span = places ? find_span(rows, places) : *rows->runs;
     for (uint32_t i = 0; i < set->count; i++) {
         if (is_uncached(&set->columns[i]))
@@ -542,6 +548,42 @@ static bool weave_codes(const Column *column, const WalkRows *rows, const Vector
     return true;
 }
 
+/* As weave_codes, for a column that is streamed. */
+static bool weave_stream_codes(const Column *column, const WalkRows *rows, const Vector *fresh,
+                               const Vector *gathered, Vector *out)
+{
+    Vector coded = column->uncached;
+    uint32_t *codes = column->woven.indexes, last = 0;
+
+    if (coded.form != VECTOR_DICT || coded.phys != PHYS_STRING)
+        return false;
+    for (uint32_t i = 0; i < rows->count; i++)
+        last = MAX(last, coded.indexes[i]);
+    if (last >= WOVEN_CODES_MAX)
+        return false;
+    coded.indexes = memcpy(codes, coded.indexes, rows->count * sizeof *codes);
+    coded.type = column->type;
+    Chunk used = {
+        .dictionary = coded.values, .dictionary_count = last + 1, .validity = coded.validity};
+    if (!put_codes(&used, gathered, rows->gathered_count, rows->gathered_at, codes) ||
+        !put_codes(&used, fresh, rows->new_count, rows->new_at, codes))
+        return false;
+    *out = coded;
+    return true;
+}
+
+/* True if the column of a step with new rows is in *out, as codes. */
+static bool keeps_codes(const Column *column, const WalkRows *rows, const Vector *gathered,
+                        bool shared, Vector *out)
+{
+    if (!rows->file)
+        return false;
+    if (is_uncached(column))
+        return weave_stream_codes(column, rows, out, gathered, out);
+    return column->chunk && column->chunk->form == CHUNK_CODES &&
+           weave_codes(column, rows, out, gathered, shared, out);
+}
+
 static void put_file_rows(const Column *column, const WalkRows *rows, Woven *woven)
 {
     Vector from;
@@ -597,8 +639,7 @@ static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vecto
     } else if (rows->file && !any_new && is_uncached(column)) {
         *out = column->uncached;
         out->type = column->type;
-    } else if (!any_new || !chunk || chunk->form != CHUNK_CODES ||
-               !weave_codes(column, rows, out, &gathered, shared, out)) {
+    } else if (!any_new || !keeps_codes(column, rows, &gathered, shared, out)) {
         if (rows->file)
             put_file_rows(column, rows, &woven);
         if (rows->gathered_count)
