@@ -164,14 +164,17 @@ Status index_check_run(Ctx *ctx, Node *node, const ListedIndex *listed, bool yie
     st = supervise(ctx, node, &self, yields);
     const char *path =
         scope_printf(scope, INCIDENT_INDEX_PATH, node->dir ? node->dir : "", index->relation_id);
+    const char *name =
+        scope_printf(scope, "index \"%s.%s\" of database \"%s\"",
+                     str_to_c(scope, self.schema->name), str_to_c(scope, index->object.name),
+                     str_to_c(scope, catalog_by_oid(catalog, listed->database)->name));
     if (st == OK)
         incident_end(INCIDENT_DAMAGED_INDEX, path);
     else if (st == E_INDEX_CORRUPTED)
-        incident_note(
-            INCIDENT_DAMAGED_INDEX, path,
-            scope_printf(scope, "index \"%s.%s\" of database \"%s\" differs from its table",
-                         str_to_c(scope, self.schema->name), str_to_c(scope, index->object.name),
-                         str_to_c(scope, catalog_by_oid(catalog, listed->database)->name)));
+        incident_note(INCIDENT_DAMAGED_INDEX, path,
+                      scope_printf(scope, "%s differs from its table", name));
+    else if (!ctx->error.detail) /* such as an error of its expression, whose text names nothing */
+        error_detail(ctx, "This happened while checking %s.", name);
 done:
     session_close(self.own.session);
     scope_close(scope);

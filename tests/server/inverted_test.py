@@ -267,6 +267,16 @@ def test_cleaning_beside_writers(program):
         expect(client.value("SELECT failures FROM dbaspot.jobs WHERE name = 'index cleaning'") == "0", "the job has failed")
 
 
+def test_a_check_names_an_index_whose_expression_fails(program):
+    function = "CREATE OR REPLACE FUNCTION f(a int[]) RETURNS int[] IMMUTABLE LANGUAGE plpgsql AS $$BEGIN {}; END$$"
+    with Server(program, *MANUAL) as server, Client(server) as client:
+        client.rows(function.format("RETURN a"))
+        client.rows("CREATE TABLE t AS SELECT ARRAY[1] AS tags; CREATE INDEX odd ON t USING gin (f(tags))")
+        client.rows(function.format("RAISE 'boom'"))
+        problems = client.rows("SELECT * FROM dbaspot_check()")
+        expect(len(problems) == 1 and 'index "public.odd" of database "postgres"' in str(problems), f"{problems}")
+
+
 def test_the_job_cleans_after_a_restart(program):
     with tempfile.TemporaryDirectory() as directory:
         with docs(program, directory=directory) as (server, client):
