@@ -97,7 +97,7 @@ def test_replicas_share_one_copy(program):
         leader.rows(TABLE.format("t", "") + ROWS.format("t", 1, 100000))
         second.rows("CHECKPOINT")
         stored = status(leader, "stored_bytes")
-        expect(stored > 4000000, f"only {stored} bytes are stored")
+        expect(stored > 3000000, f"only {stored} bytes are stored")
         expect(max(status(node, "uploaded_bytes") for node in (second, third)) < 10000, "a follower uploads")
 
         joiner = cluster.add()

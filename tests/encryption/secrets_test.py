@@ -41,7 +41,7 @@ def test_a_transaction_larger_than_memory(site):
     server = site.start("primary", "--memory-limit", "24MB")
     rows = 40000
     with Client(server) as client:
-        client.rows("CREATE TABLE t (id int PRIMARY KEY, note text); BEGIN")
+        client.rows("CREATE TABLE t (id int PRIMARY KEY, note text) WITH (tier = rows); BEGIN")  # no bulk load
         client.rows(f"INSERT INTO t SELECT g, repeat('{WORD}' || g, 30) FROM generate_series({rows}, 1, -1) g")
         client.rows("SAVEPOINT s; DELETE FROM t WHERE id % 100 = 0; ROLLBACK TO s")
         if os.geteuid() == 0:

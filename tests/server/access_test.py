@@ -212,7 +212,9 @@ def test_a_setting_that_changes_under_a_cursor_reveals_nothing(program):
 def test_the_keys_of_a_hash_join_pass_a_policy(program):
     sql = "SELECT count(DISTINCT id) FROM few JOIN o ON id = k"
     with Server(program, "--autovacuum=off") as server, Client(server) as c:
-        c.rows(SKEWED + "; CREATE TABLE few AS SELECT g % 30 k FROM generate_series(1, 600) g; GRANT SELECT ON few TO app; ANALYZE few")
+        # In column files the keys would only skip row groups.
+        c.rows(SKEWED.replace("note text);", "note text) WITH (tier = rows);", 1))
+        c.rows("CREATE TABLE few AS SELECT g % 30 k FROM generate_series(1, 600) g; GRANT SELECT ON few TO app; ANALYZE few")
         c.rows("INSERT INTO member SELECT generate_series(3, 499, 2); ANALYZE member; SELECT pg_stat_reset(); SET ROLE app")
         expect(c.value(sql) == str(sum(g % 3 == 0 or g % 2 == 1 for g in range(1, 30))), "only visible rows")
         plan = str(c.rows(f"EXPLAIN {sql}"))

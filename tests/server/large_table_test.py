@@ -43,7 +43,7 @@ def growth(client, work, *names):
 
 def look_up(client, count, n=0):
     """Reads random rows by key, past the hot-row cache, and checks them."""
-    numbers = random.sample(range(ROWS), count)
+    numbers = random.sample(range(1, ROWS), count)  # the first row has a file of its own
     client.rows("SET dbaspot.spot = off")
     found = client.rows(";".join(f"SELECT * FROM item WHERE id = {2 * i}" for i in numbers))
     expect(found == [[str(2 * i), str(n), md5(i), md5(-i)] for i in numbers], "a lookup gives a wrong row")
@@ -59,6 +59,12 @@ def await_row_files(client, work=lambda client: look_up(client, 200)):
 
 def row_files(server):
     return sorted(Path(server.directory, "data", "ros").glob("*.rows*"))
+
+
+def large_row_files(server, client):
+    """The first row of a load gets a file of its own, which may or may not have a row file."""
+    names = {Path(path).stem for path, in client.rows("SELECT path FROM dbaspot.files WHERE rows > 1000")}
+    return [path for path in row_files(server) if path.stem in names]
 
 
 @contextlib.contextmanager
@@ -114,7 +120,7 @@ def test_a_lookup_is_one_read_also_after_a_restart(program):
         with items(program, directory=directory) as (server, client):
             await_row_files(client)
             expect_one_read_each(client)
-            built = [(path, path.stat().st_mtime_ns) for path in row_files(server)]
+            built = [(path, path.stat().st_mtime_ns) for path in large_row_files(server, client)]
             expect(client.rows("SELECT id FROM item WHERE id IN (3, 4, 30001, 90000) ORDER BY 1") == [["4"], ["90000"]],
                    "absent keys are found")
             client.rows("BEGIN")
@@ -123,7 +129,8 @@ def test_a_lookup_is_one_read_also_after_a_restart(program):
         with Server(program, *SMALL, directory=directory) as server, Client(server) as client:
             expect(not lacks_row_files(client), "row files are not adopted")
             expect_one_read_each(client)
-            expect(built == [(path, path.stat().st_mtime_ns) for path in row_files(server)], "they are built again")
+            expect(built == [(path, path.stat().st_mtime_ns) for path in large_row_files(server, client)],
+                   "they are built again")
         with Server(program, *SMALL, "--row-file-limit", "2MB", directory=directory) as server, Client(server) as client:
             wait_for(lambda: figures(client, "row_file_bytes")[0] <= 2 << 20, "the lower limit")
             look_up(client, 2000)
@@ -198,7 +205,7 @@ def test_damaged_row_files_are_built_again(program):
     with tempfile.TemporaryDirectory() as directory:
         with items(program, directory=directory) as (server, client):
             await_row_files(client)
-        zeroed, truncated, replaced, other = row_files(server)
+            zeroed, truncated, replaced, other = large_row_files(server, client)
         with zeroed.open("r+b") as file:
             file.write(bytes(zeroed.stat().st_size // 2))
         os.truncate(truncated, 50000)
@@ -231,7 +238,9 @@ def test_row_files_are_encrypted_erased_and_not_backed_up(program):
                 client.rows("DELETE FROM item WHERE id = 60000")
                 client.rows("VACUUM (ERASE)")
                 expect(not files_with(os.path.join(server.directory, "data"), secret[100:130]), "the row is left")
-                expect(len(row_files(server)) == 4, f"left: {row_files(server)}")
+                expect(len(large_row_files(server, client)) == 4 and
+                       all(path.with_name(path.name.split(".")[0] + ".parquet").exists() for path in row_files(server)),
+                       f"left: {row_files(server)}")
                 client.rows("DROP TABLE item")
                 wait_for(lambda server=server: not row_files(server), "the removal of the row files")
 
