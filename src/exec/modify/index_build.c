@@ -345,7 +345,7 @@ static Status build_whole(Build *build)
     const Index *index = build->spec->index;
     const Backfill *backfill = build->spec->backfill;
 
-    if (index_has_files(index))
+    if (index_has_files(index) && worker->query->env->catalog)
         build->files = index_in_columns(worker->scope, catalog_storage(worker->query->env->catalog),
                                         build->spec->table, index);
     if (index_has_files(index) && index_is_inverted(index))
