@@ -21,6 +21,10 @@
 /* For each short statement a thread gives way this long. That is far more than it takes, so that
    statements which the pool has slowed down still earn enough to recover. */
 #define SHORT_NS       500000
+/* Up to so many short statements in SHORT_NS could not use a core that a pause leaves them. */
+#define LIGHT_SHORTS   2
+/* A burst of so many is still a light load. */
+#define BURST_SHORTS   16
 #define OWED_NS_MAX    100000000
 /* A yield that takes longer has let another thread run. */
 #define CONTENDED_NS   20000
@@ -142,7 +146,7 @@ static PoolTask *take_task(PoolThread *self)
         pool->queued_count--;
         self->since_ns = clock_mono_ns();
         self->shorts_seen = atomic_load_explicit(&pool->shorts_count, memory_order_relaxed);
-        self->owed_ns = 0;
+        self->owed_ns = (int64_t)-BURST_SHORTS * SHORT_NS;
         self->resumed_ns = self->since_ns;
         atomic_fetch_add_explicit(&pool->busy_count, 1, memory_order_relaxed);
     }
@@ -386,7 +390,7 @@ static void pause_until(int64_t deadline_ns)
 
 /* A lower priority would rank the pool below other programs too, and a yield alone leaves it a fair
    share. So a thread whose core is in demand pauses, but only for as long as the short statements
-   of this node have earned. */
+   of this node have earned. Under a light load of them it only yields. */
 bool pool_give_way(void)
 {
     PoolThread *self = pool_self;
@@ -394,19 +398,22 @@ bool pool_give_way(void)
     if (self == NULL)
         return false;
     uint32_t shorts = atomic_load_explicit(&self->pool->shorts_count, memory_order_relaxed);
-    self->owed_ns =
-        MIN(self->owed_ns + (int64_t)(shorts - self->shorts_seen) * SHORT_NS, OWED_NS_MAX);
-    self->shorts_seen = shorts;
-    if (self->owed_ns <= 0)
+    if (shorts == self->shorts_seen && self->owed_ns <= 0)
         return false;
     int64_t now_ns = clock_mono_ns();
+    self->owed_ns += (int64_t)(shorts - self->shorts_seen) * SHORT_NS -
+                     (now_ns - self->resumed_ns) * LIGHT_SHORTS;
+    self->owed_ns =
+        MIN(MAX(self->owed_ns, (int64_t)-BURST_SHORTS * SHORT_NS), (int64_t)OWED_NS_MAX);
+    self->shorts_seen = shorts;
     int64_t pause_ns = MIN(self->owed_ns, (now_ns - self->resumed_ns) * PAUSE_FACTOR);
     thread_yield();
     int64_t away_ns = clock_mono_ns() - now_ns;
     if (away_ns > CONTENDED_NS && away_ns < pause_ns && now_ns - self->since_ns > PAUSE_AGE_NS)
         pause_until(now_ns + pause_ns);
     self->resumed_ns = clock_mono_ns();
-    self->owed_ns -= MAX(self->resumed_ns - now_ns, SHORT_NS);
+    if (self->owed_ns > 0)
+        self->owed_ns -= MAX(self->resumed_ns - now_ns, SHORT_NS);
     return true;
 }
 
