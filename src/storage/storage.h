@@ -214,8 +214,8 @@ bool storage_relation_moving(const Storage *storage, RelationId relation, uint64
 void storage_relation_size(Storage *storage, RelationId relation, uint64_t *rows, uint64_t *bytes);
 /* How many of its rows lie in columns. */
 uint64_t storage_relation_columnar_rows(Storage *storage, RelationId relation);
-/* The share of those for which a lookup is likely to decode pages of Parquet, because they neither
-   fit the cache nor have a row file. */
+/* The share of those for which a lookup is likely to decode pages of Parquet, because they do not
+   fit the cache. Rows that a row file has count by a fraction. */
 double storage_relation_paged_share(Storage *storage, RelationId relation);
 
 #endif

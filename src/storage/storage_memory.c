@@ -23,6 +23,8 @@
 #define LOG_SHARE             64
 /* Files of this part of the limit fill the cache when they are decoded. */
 #define FILES_CACHED_SHARE    4
+/* Of a lookup in a row file, compared with one that decodes pages. */
+#define ROW_FILE_COST         0.4
 /* An empty storage counts as one with this part of the limit in data. */
 #define EMPTY_SHARE           64
 /* The threads, Raft log and other buffers of each further storage of a budget. */
@@ -259,10 +261,12 @@ double storage_relation_paged_share(Storage *storage, RelationId relation)
     double room = (double)storage->options.memory_limit / FILES_CACHED_SHARE, share = 0;
 
     if (table && (double)table->bytes > room) {
-        uint32_t paged = 0;
+        double paged = 0;
 
-        for (uint32_t i = 0; i < table->segments_count; i++)
-            paged += table->segments[i].file && !row_file_exists(table->segments[i].file);
+        for (uint32_t i = 0; i < table->segments_count; i++) {
+            if (table->segments[i].file)
+                paged += row_file_exists(table->segments[i].file) ? ROW_FILE_COST : 1;
+        }
         share = (1 - room / (double)table->bytes) * paged / table->segments_count;
     }
     storage_view_unpin(view);
