@@ -340,5 +340,19 @@ def test_every_way_of_reading_gives_the_same_rows(program):
         expect(min(figures(client, "row_file_reads", "page_reads", "cache_misses")) > 0, "a way was not taken")
 
 
+def test_a_scan_of_more_columns_than_streams_may_stay_open(program):
+    rows, columns = 3000, 300
+    values = ", ".join(f"nullif(i * {n} % 11, 0) a{n}, 'a text that is long ' || i % {n} b{n}" for n in range(1, columns // 2))
+    with Server(program, "--memory-limit", "64MB", "--cache-limit", "1kB") as server, Client(server) as client:
+        client.rows(f"CREATE VIEW source AS SELECT i, {values} FROM generate_series(1, {rows}) i")
+        client.rows("CREATE TABLE wide WITH (tier = 'columns') AS SELECT * FROM source")
+        client.rows("VACUUM")
+        client.rows("DELETE FROM wide WHERE i % 500 = 0; UPDATE wide SET a1 = a1 WHERE i % 70 = 0")
+        for condition in ("i % 500 <> 0", "i % 500 <> 0 AND a2 > 3"):
+            found, expected = (client.value(f"SELECT md5(string_agg(md5(t::text), '' ORDER BY i)) FROM {name} t WHERE {condition}")
+                               for name in ("wide", "source"))
+            expect(found == expected, condition)
+
+
 if __name__ == "__main__":
     main()

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The entries stand in a ring with a clock's hand, which rests on the next victim: an entry that
-// has not been used since the hand last passed it. Time is a tick that each miss advances. An empty
-// slot adds up its uses for as long as the victim stays unused, and is admitted once they weigh
-// DISPLACING_WEIGHT. In a repeated scan every victim is used before a slot gets that far, so
-// nothing is displaced; after a change of workload the victims stay unused, and go.
+// has not been used since the hand last passed it, or for several rounds if it is costly. Time is a
+// tick that each miss advances. An empty slot adds up its uses for as long as the victim stays
+// unused, and is admitted once they weigh DISPLACING_WEIGHT. In a repeated scan every victim is
+// used before a slot gets that far, so nothing is displaced; after a change of workload the victims
+// stay unused, and go.
 //
 // Queries that need memory lower the limit. The room that they give back counts as a victim that
 // they have used, so it is not refilled after each large join only to be emptied by the next.
@@ -22,6 +23,7 @@
 #define DISPLACING_WEIGHT (3 * CACHE_WEIGHT_WHOLE)
 /* Beside the pins: no slot has the entry, so who unpins it last frees it. */
 #define FORGOTTEN         (1u << 31)
+#define COSTLY_LIVES      8u
 #define SHARDS            64
 #define CACHE_LINE        64
 
@@ -33,8 +35,8 @@ typedef struct CacheEntry {
     size_t bytes;
     _Atomic uint32_t pins; /* from 0 up only under the slot's lock */
     _Atomic uint32_t used_tick;
-    _Atomic bool is_used; /* since the hand last passed */
-    bool loading;         /* guarded by the slot's lock */
+    _Atomic uint8_t lives; /* the hand must pass so often before it is a victim */
+    bool loading;          /* guarded by the slot's lock */
 } CacheEntry;
 
 typedef struct Shard {
@@ -54,6 +56,7 @@ struct ColumnCache {
     size_t squeezed_bytes;
     uint32_t squeezed_tick;
     uint64_t chunks, refusals, evictions;
+    _Atomic uint64_t streamed_bytes;
 };
 
 ColumnCache *column_cache_new(size_t bytes_max)
@@ -128,10 +131,13 @@ static void unlink_locked(ColumnCache *cache, CacheEntry *entry)
 /* Moves the hand to the next victim; NULL if all entries are in use. REQUIRES(mutex). */
 static CacheEntry *find_victim_locked(ColumnCache *cache)
 {
-    for (uint64_t looks = 2 * cache->chunks; looks > 0; looks--) {
+    for (uint64_t looks = (COSTLY_LIVES + 1) * cache->chunks; looks > 0; looks--) {
         CacheEntry *entry = cache->hand;
+        uint8_t lives = atomic_load_explicit(&entry->lives, memory_order_relaxed);
 
-        if (!atomic_exchange(&entry->is_used, false) && atomic_load(&entry->pins) == 0)
+        if (lives)
+            atomic_store_explicit(&entry->lives, lives - 1, memory_order_relaxed);
+        else if (atomic_load(&entry->pins) == 0)
             return entry;
         cache->hand = entry->next;
     }
@@ -212,6 +218,11 @@ bool column_cache_is_roomy(ColumnCache *cache)
     return is_roomy;
 }
 
+uint64_t column_cache_streamed_bytes(const ColumnCache *cache)
+{
+    return atomic_load_explicit(&cache->streamed_bytes, memory_order_relaxed);
+}
+
 /* --- admission ------------------------------------------------------------------------------ */
 
 /* Whether what the chunk would displace has been used since the tick. REQUIRES(mutex). */
@@ -248,6 +259,8 @@ CacheVerdict column_cache_ask(ColumnCache *cache, CacheSlot *slot, CacheUse use)
     bool admits = weight >= needed;
     slot->weight = (uint16_t)MIN(weight, needed); /* the load may be left to another thread */
     cache->refusals += !admits;
+    if (!admits && !is_free)
+        cache->streamed_bytes += bytes * use.weight / CACHE_WEIGHT_WHOLE;
     if (admits && !is_free && cache->bytes + bytes <= cache->bytes_max)
         cache->squeezed_bytes = SIZE_MAX; /* the queries have left that room alone */
     mutex_unlock(&cache->mutex);
@@ -267,7 +280,8 @@ static const Chunk *take_locked(const ColumnCache *cache, Shard *shard, const Ca
         return NULL;
     atomic_fetch_add_explicit(&entry->pins, 1, memory_order_relaxed);
     atomic_store_explicit(&entry->used_tick, now(cache), memory_order_relaxed);
-    atomic_store_explicit(&entry->is_used, true, memory_order_relaxed);
+    atomic_store_explicit(&entry->lives, entry->chunk.is_costly ? COSTLY_LIVES : 1,
+                          memory_order_relaxed);
     shard->hits++;
     return &entry->chunk;
 }
@@ -293,6 +307,7 @@ static void settle(ColumnCache *cache, Shard *shard, CacheEntry *entry, bool loa
     if (loaded) {
         mutex_lock(&cache->mutex);
         entry->used_tick = now(cache);
+        entry->lives = entry->chunk.is_costly ? COSTLY_LIVES : 0;
         entry->slot->weight = 0;
         entry->slot->kib = (uint16_t)MIN((entry->bytes + 1023) >> 10, (size_t)UINT16_MAX);
         link_locked(cache, entry);

@@ -28,6 +28,8 @@ void column_cache_limit(ColumnCache *cache, size_t bytes_max);
 size_t column_cache_room(ColumnCache *cache);
 /* Less than half of it is in use, so loading a chunk displaces nothing. */
 bool column_cache_is_roomy(ColumnCache *cache);
+/* How much readers have decoded so far because it had no room. */
+uint64_t column_cache_streamed_bytes(const ColumnCache *cache);
 
 /* Makes a chunk in `scope`, which lives as long as it is cached. */
 typedef Status (*ChunkLoad)(Ctx *ctx, void *arg, Scope *scope, Chunk *out);

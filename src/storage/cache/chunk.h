@@ -31,8 +31,9 @@ typedef struct KeySpread {
 typedef struct Chunk {
     SqlType type;
     uint8_t phys;
-    uint8_t form;  /* ChunkForm */
-    uint8_t width; /* INTEGERS, CODES: bytes a row; 0: all rows have the same */
+    uint8_t form;   /* ChunkForm */
+    uint8_t width;  /* INTEGERS, CODES: bytes a row; 0: all rows have the same */
+    bool is_costly; /* it takes far longer to make than a decoded column, so the cache prefers it */
     uint32_t rows_count;
     int64_t base;
     const void *values;       /* PLAIN, INTEGERS, CODES */

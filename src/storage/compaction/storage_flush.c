@@ -19,6 +19,8 @@
 #define COMPACT_VERSIONS_MIN 100000
 #define LAYERS_COMFORTABLE   (LAYERS_MAX / 4 * 3)
 #define CACHE_SHARE_MIN      6
+/* While scans lack room, flushed layers keep only one in so many bytes of it. */
+#define CONTESTED_SHARE      4
 #define LEVEL0_FILES_MAX     40
 #define COMPACTION_BYTES_MAX ((uint64_t)64 << 30)
 
@@ -39,13 +41,11 @@ void storage_evict_locked(Storage *storage, ViewState **dead)
 
     room -= spot_share_room(storage->spot, room);
     size_t cache_min = room / CACHE_SHARE_MIN;
+    uint64_t streamed =
+        column_cache_streamed_bytes(storage->ros.cache) - storage->streamed_bytes[1];
+    size_t layers_max = streamed > room ? room / CONTESTED_SHARE : room - cache_min;
     *dead = NULL;
-    for (uint32_t i = 0; i < storage->layers_count; i++)
-        heap_bytes += generation_heap_bytes(storage->layers[i].generation);
-    /* Tier 2 has what the layers leave it. */
-    column_cache_limit(storage->ros.cache, MAX(room - MIN(room, heap_bytes), cache_min));
-    while (storage->wos &&
-           (bytes > room - cache_min || storage->layers_count > LAYERS_COMFORTABLE)) {
+    while (storage->wos && (bytes > layers_max || storage->layers_count > LAYERS_COMFORTABLE)) {
         const Layer *oldest = &storage->layers[storage->layers_count - 1];
 
         if (!oldest->flushed || oldest->busy)
@@ -56,6 +56,10 @@ void storage_evict_locked(Storage *storage, ViewState **dead)
         storage->layers_count--;
         evicted++;
     }
+    for (uint32_t i = 0; i < storage->layers_count; i++)
+        heap_bytes += generation_heap_bytes(storage->layers[i].generation);
+    /* Tier 2 has what the layers leave it. */
+    column_cache_limit(storage->ros.cache, MAX(room - MIN(room, heap_bytes), cache_min));
     if (evicted == 0)
         return;
     storage->complete = false;
@@ -210,6 +214,8 @@ static void finish_locked(Storage *storage, const Flush *flush, Status st, const
     if (st == OK) {
         atomic_store(&storage->sweep_wanted, true); /* what moved instead can go */
         storage->flushes_count++;
+        storage->streamed_bytes[1] = storage->streamed_bytes[0];
+        storage->streamed_bytes[0] = column_cache_streamed_bytes(storage->ros.cache);
         storage->versions_flushed += flush->versions;
         storage->tombstones_flushed += flush->tombstones;
     }

@@ -61,7 +61,7 @@ RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
     file->slots = scope_new_array(scope, CacheSlot, slots_count);
     file->row_file.directories = scope_new_array(scope, CacheSlot, spec->groups_count);
     file->is_bloom_sound = scope_new_array(scope, _Atomic bool, slots_count);
-    file->news = scope_new_array(scope, GroupNews, spec->groups_count);
+    file->news = scope_new_array(scope, GroupNews, 2 * (size_t)spec->groups_count);
     file->dense = scope_new_array(scope, DenseKeys, spec->groups_count);
     file->stored_keys = scope_new_array(scope, StoredKeys, spec->groups_count);
     mutex_init(&file->opening);
@@ -94,11 +94,11 @@ void ros_file_unref(RosFile *file)
         return;
     column_cache_forget(file->store->cache, file->slots,
                         file->groups_count * (file->schema.columns_count + 1));
-    for (uint32_t i = 0; i < file->groups_count; i++) {
+    for (uint32_t i = 0; i < 2 * file->groups_count; i++)
         column_cache_forget(file->store->cache, file->news[i].slots,
                             ARRAY_COUNT(file->news[i].slots));
+    for (uint32_t i = 0; i < file->groups_count; i++)
         column_cache_forget(file->store->cache, &file->stored_keys[i].slot, 1);
-    }
     ann_files_close(file);
     row_file_close(file);
     file_close(file->file);

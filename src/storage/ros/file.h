@@ -103,7 +103,7 @@ typedef struct RosFile {
     Str last_key;
     CacheSlot *slots;             /* by group, then by column, the key first */
     _Atomic bool *is_bloom_sound; /* by slot: its checksum has been tested */
-    GroupNews *news;              /* by group */
+    GroupNews *news;              /* two for each group: for readers of bytes, and of columns */
     DenseKeys *dense;             /* by group */
     StoredKeys *stored_keys;      /* by group */
     Mutex opening;

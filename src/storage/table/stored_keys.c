@@ -114,7 +114,7 @@ static Status make_filter(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
         *word_of(filter, self->hashes.data[i]) |= bits_of(self->hashes.data[i]);
         filter->heads[i] = self->heads.data[i];
     }
-    *out = (Chunk){.values = filter};
+    *out = (Chunk){.values = filter, .is_costly = true};
 done:
     scope_close(own);
     return st;

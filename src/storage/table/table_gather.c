@@ -1,30 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Gathered news are those of a whole row group as of a timestamp: each key's newest version, where
-// the key stands in the group, and, as columns, what scans have wanted. Who reads at or above that
-// timestamp takes them, and merges only versions that are newer. They are gathered anew when scans
-// have merged as many versions as gathering costs, so that constant writing makes neither the one
-// nor the other expensive. A group has room for two sets: readers below the newer one still use the
-// older. Any thread.
+// the key stands in the group, and, as columns, what scans have wanted. Readers of columns have
+// sets of their own, in which updated rows are patches. Who reads at or above that timestamp takes
+// them, and merges only versions that are newer. They are gathered anew when scans have merged as
+// many versions as gathering costs, so that constant writing makes neither the one nor the other
+// expensive. A group has room for two sets: readers below the newer one still use the older. Any
+// thread.
 #include "storage/table/table_news.h"
 
 #include "base/array.h"
 
+#include <stdlib.h>
+
 /* News of less than one in so many of a group's rows are merged each time. */
-#define GATHER_SHARE     1024u
+#define GATHER_SHARE       1024u
 /* One in so many bytes of the cache is the most that the news of a group may take. */
-#define CACHE_SHARE      16u
+#define CACHE_SHARE        16u
 /* After an attempt that failed, so many times as many versions are merged before the next. */
-#define RETRY_FACTOR     8u
+#define RETRY_FACTOR       8u
+/* Decoding a group to compare it with updates costs as much as merging one in so many of its rows.
+ */
+#define COMPARE_SHARE      32u
 /* A larger dictionary is not looked into for new values. */
-#define SHARED_CODES_MAX 64u
+#define SHARED_CODES_MAX   64u
+/* Copying so many values of a patch costs as much as merging a version. */
+#define PATCHED_PER_MERGED 16u
 
 /* News on their way into the cache. */
 typedef struct Gathering {
     const Snapshot *snapshot;
     const NewsSpec *spec;
     const Gathered *base; /* the set before, or NULL */
-    Scope *own;           /* of what is needed meanwhile */
+    PatchSpec columns;    /* of a set for readers of columns */
+    PatchMaker *patches;  /* NULL: it is for readers of bytes */
+    uint32_t patched_count;
+    /* The updated rows of one block of news. */
+    ARRAY(uint32_t) updated_rows;
+    ARRAY(Str) updated_versions;
+    Scope *own; /* of what is needed meanwhile */
     Scope *cached;
     const Chunk *file_keys; /* pinned; NULL until they are needed */
     uint32_t found_count;
@@ -33,6 +47,11 @@ typedef struct Gathering {
     ARRAY(NewsPlace) places;
     Str live; /* one of the rows, ptr NULL: all were deleted */
 } Gathering;
+
+static GroupNews *news_of(const NewsSpec *spec)
+{
+    return &spec->file->news[2 * spec->group + (spec->wanted != NULL)];
+}
 
 /* --- rows ----------------------------------------------------------------------------------- */
 
@@ -66,6 +85,11 @@ static Status add_row(Ctx *ctx, Gathering *self, Str key, Str row, NewsPlace pla
     }
     if (!row.ptr && place % 2 == 0)
         goto done; /* it hides nothing */
+    if (row.ptr && place % 2 == 1 && self->patches) {
+        array_push(self->own, &self->updated_rows, place / 2);
+        array_push(self->own, &self->updated_versions, row);
+        goto done;
+    }
     TRY(scope_alloc_data(ctx, self->cached, key.len + row.len, &bytes));
     memcpy(bytes, key.ptr, key.len);
     if (row.len)
@@ -97,6 +121,11 @@ static Status add_rows(Ctx *ctx, Gathering *self)
         for (uint32_t i = 0; i < block.count; i++)
             TRY(add_row(ctx, self, block.keys[i], block.rows[i],
                         block.places ? block.places[i] : NEWS_PLACE_UNKNOWN));
+        if (self->updated_rows.count)
+            TRY(patch_maker_add(ctx, self->patches, self->updated_rows.data,
+                                self->updated_versions.data, self->updated_rows.count));
+        self->patched_count += self->updated_rows.count;
+        self->updated_rows.count = self->updated_versions.count = 0;
     } while (!block.is_last);
 done:
     if (self->file_keys)
@@ -106,32 +135,56 @@ done:
 
 /* --- columns -------------------------------------------------------------------------------- */
 
-static void want(uint32_t *columns, uint32_t *count, uint32_t column)
+const NewsColumn *gathered_column(const Gathered *gathered, uint32_t column_id)
 {
-    for (uint32_t i = 0; i < *count; i++) {
-        if (columns[i] == column)
-            return;
+    uint32_t low = 0;
+
+    for (uint32_t high = gathered->columns_count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (gathered->columns[middle].column_id < column_id)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    columns[(*count)++] = column;
+    bool is_found = low < gathered->columns_count && gathered->columns[low].column_id == column_id;
+    return is_found ? &gathered->columns[low] : NULL;
 }
 
-/* Positions in the schema: what is wanted now, and what the set before has. */
-static uint32_t choose_columns(const Gathering *self, uint32_t **out)
+static int compare_column_ids(const void *a, const void *b)
+{
+    uint32_t x = ((const NewsColumn *)a)->column_id, y = ((const NewsColumn *)b)->column_id;
+
+    return (x > y) - (x < y);
+}
+
+/* What is wanted now, and what the set before has. If that lacks a column, all versions are merged
+   again. To spare that, a file with a row file gets all columns, which one read brings anyway. */
+static void choose_columns(Gathering *self)
 {
     const WantedColumns *wanted = self->spec->wanted;
     const RowSchema *schema = relation_schema(wanted->relation);
-    uint32_t count = 0;
+    RosFile *file = self->spec->file;
+    bool *is_wanted = scope_new_array(self->own, bool, schema->columns_count);
+    uint32_t *columns = scope_new_array(self->own, uint32_t, schema->columns_count), count = 0;
+    bool extends_base = self->base != NULL;
 
-    *out = scope_new_array(self->own, uint32_t, schema->columns_count);
     for (uint32_t i = 0; i < wanted->count; i++)
-        want(*out, &count, wanted->columns[i]);
-    for (uint32_t i = 0; self->base && i < self->base->columns_count; i++) {
-        for (uint32_t at = 0; at < schema->columns_count; at++) {
-            if (schema->columns[at].column_id == self->base->columns[i].column_id)
-                want(*out, &count, at);
+        is_wanted[wanted->columns[i]] = true;
+    for (uint32_t at = 0; at < schema->columns_count; at++) {
+        const RowColumn *column = &schema->columns[at];
+        bool is_in_base = self->base && gathered_column(self->base, column->column_id);
+        bool may_be_stub = wanted->has_stubs && phys_has_payload(type_phys(column->type));
+
+        if (is_wanted[at] || (!may_be_stub && (is_in_base || row_file_exists(file)))) {
+            columns[count++] = at;
+            extends_base &= is_in_base;
         }
     }
-    return count;
+    self->columns = (PatchSpec){file, self->spec->group, wanted->relation, columns, count};
+    self->patches = patch_maker_new(self->own, &self->columns);
+    self->base = extends_base ? self->base : NULL;
+    self->patched_count = self->base ? self->base->patched_count : 0;
 }
 
 /* Texts get the codes that the row group's own chunk has for them; false: some have none. */
@@ -160,7 +213,9 @@ static Status make_column(Ctx *ctx, const Gathering *self, Vector *v, NewsColumn
     uint32_t column = ros_file_column(self->spec->file, out->column_id);
     const Chunk *chunk = NULL;
 
-    if (v->phys == PHYS_STRING && column != UINT32_MAX)
+    if (column == UINT32_MAX)
+        return OK;
+    if (v->phys == PHYS_STRING)
         chunk = ros_file_peek(self->spec->file, self->spec->group, column);
     out->codes_of_file = chunk && share_codes(self, chunk, v);
     st = chunk_make(ctx, self->cached, v, self->rows.count, &out->chunk);
@@ -170,30 +225,58 @@ static Status make_column(Ctx *ctx, const Gathering *self, Vector *v, NewsColumn
 }
 
 /* Deleted rows have numbers too, but nobody asks for their values: any row's will do. */
-static Status make_columns(Ctx *ctx, Gathering *self, Gathered *out)
+static Status make_chunks(Ctx *ctx, Gathering *self, NewsColumn *columns)
 {
     Status st = OK;
-    const Relation *relation = self->spec->wanted->relation;
-    uint32_t *wanted;
-    uint32_t count = choose_columns(self, &wanted), rows_count = self->rows.count;
-    NewsColumn *columns = scope_new_array(self->cached, NewsColumn, count);
+    uint32_t count = self->columns.columns_count, rows_count = self->rows.count;
     Str *rows = scope_new_array(self->own, Str, rows_count);
     Batch batch;
 
-    out->columns = columns;
-    out->columns_count = count;
-    for (uint32_t i = 0; i < count; i++)
-        columns[i].column_id = relation_schema(relation)->columns[wanted[i]].column_id;
-    if (!self->live.ptr)
-        goto done;
     for (uint32_t i = 0; i < rows_count; i++)
         rows[i] = self->rows.data[i].ptr ? self->rows.data[i] : self->live;
-    const RowCodec *codec = row_codec_new(self->own, relation, wanted, count);
+    const RowCodec *codec =
+        row_codec_new(self->own, self->columns.relation, self->columns.columns, count);
     TRY(row_decode(ctx, self->own, codec, rows, rows_count, &batch));
     for (uint32_t i = 0; i < count; i++)
         TRY(make_column(ctx, self, &batch.columns[i], &columns[i]));
 done:
     return st;
+}
+
+static Status make_columns(Ctx *ctx, Gathering *self, Gathered *out)
+{
+    Status st = OK;
+    const RowSchema *schema = relation_schema(self->columns.relation);
+    uint32_t count = self->columns.columns_count;
+    NewsColumn *columns = scope_new_array(self->cached, NewsColumn, count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t id = schema->columns[self->columns.columns[i]].column_id;
+        const Patch *older = self->base ? &gathered_column(self->base, id)->patch : NULL;
+
+        columns[i].column_id = id;
+        columns[i].has_chunk = ros_file_column(self->spec->file, id) != UINT32_MAX;
+        TRY(patch_maker_finish(ctx, self->cached, self->patches, i, older, &columns[i].patch));
+    }
+    if (self->live.ptr)
+        TRY(make_chunks(ctx, self, columns));
+    qsort(columns, count, sizeof *columns, compare_column_ids);
+    out->columns = columns;
+    out->columns_count = count;
+    out->patched_count =
+        MIN(self->patched_count, self->spec->file->groups[self->spec->group].rows_count);
+done:
+    return st;
+}
+
+/* What making the set again would cost, in merged versions. */
+static uint32_t price_of(const Gathered *gathered)
+{
+    uint64_t patched = 0;
+
+    for (uint32_t i = 0; i < gathered->columns_count; i++)
+        patched += gathered->columns[i].patch.count;
+    return gathered->count + (uint32_t)(patched / PATCHED_PER_MERGED);
 }
 
 /* --- the cache ------------------------------------------------------------------------------ */
@@ -236,13 +319,18 @@ static Status load(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
 
     self->own = scope_open(NULL, "gathering");
     self->cached = scope;
-    scope_set_budget(scope, column_cache_room(self->spec->file->store->cache) / CACHE_SHARE);
+    size_t budget = column_cache_room(self->spec->file->store->cache) / CACHE_SHARE;
+    scope_set_budget(scope, budget);
     gathered->ts = self->snapshot->read_ts;
+    if (self->spec->wanted) {
+        scope_set_budget(self->own, budget);
+        choose_columns(self);
+    }
     TRY(add_rows(ctx, self));
     TRY(keep_lists(ctx, self, gathered));
     if (self->spec->wanted)
         TRY(make_columns(ctx, self, gathered));
-    *out = (Chunk){.values = gathered, .rows_count = gathered->count};
+    *out = (Chunk){.values = gathered, .is_costly = true};
 done:
     scope_close(self->own);
     return st;
@@ -250,7 +338,7 @@ done:
 
 const Chunk *gathered_find(const NewsSpec *spec, Timestamp read_ts)
 {
-    GroupNews *news = &spec->file->news[spec->group];
+    GroupNews *news = news_of(spec);
     uint32_t latest = atomic_load(&news->latest);
     Timestamp through = spec->table->segments[spec->segment].through;
 
@@ -278,7 +366,7 @@ static Status renew(Ctx *ctx, Gathering *self, GroupNews *news, const Chunk **ch
     const Chunk *renewed;
 
     /* Who reads the past, or finds the older set in use, goes without. */
-    if (self->snapshot->read_ts <= news->ts || !column_cache_drop(store->cache, &news->slots[next]))
+    if (self->snapshot->read_ts < news->ts || !column_cache_drop(store->cache, &news->slots[next]))
         goto done;
     st = column_cache_pin(ctx, store->cache, &news->slots[next], load, self, &renewed);
     if (st == E_OUT_OF_MEMORY) {
@@ -292,7 +380,7 @@ static Status renew(Ctx *ctx, Gathering *self, GroupNews *news, const Chunk **ch
         column_cache_unpin(*chunk);
     *chunk = renewed;
     news->ts = self->snapshot->read_ts;
-    atomic_store(&news->enough, renewed->rows_count);
+    atomic_store(&news->enough, price_of(gathered_of(renewed)));
     atomic_store(&news->latest, next);
     atomic_fetch_add_explicit(&store->gathers_count, 1, memory_order_relaxed);
 done:
@@ -301,12 +389,16 @@ done:
 
 Status gathered_renew(Ctx *ctx, const Snapshot *snapshot, const NewsSpec *spec, const Chunk **chunk)
 {
-    GroupNews *news = &spec->file->news[spec->group];
+    GroupNews *news = news_of(spec);
     uint32_t rows = spec->file->groups[spec->group].rows_count;
     Gathering self = {.snapshot = snapshot, .spec = spec, .base = gathered_of(*chunk)};
+    uint64_t enough = (uint64_t)atomic_load(&news->enough) + rows / GATHER_SHARE;
 
-    if (atomic_load(&news->met) <= (uint64_t)atomic_load(&news->enough) + rows / GATHER_SHARE ||
-        atomic_exchange(&news->busy, true))
+    if (atomic_load(&news->met) <= enough)
+        return OK;
+    if (spec->wanted && !self.base && !column_cache_is_roomy(spec->file->store->cache))
+        enough += rows / COMPARE_SHARE;
+    if (atomic_load(&news->met) <= enough || atomic_exchange(&news->busy, true))
         return OK;
     Status st = renew(ctx, &self, news, chunk);
     atomic_store(&news->busy, false);
@@ -315,5 +407,5 @@ Status gathered_renew(Ctx *ctx, const Snapshot *snapshot, const NewsSpec *spec, 
 
 void gathered_note_merged(const NewsSpec *spec, uint32_t versions)
 {
-    atomic_fetch_add_explicit(&spec->file->news[spec->group].met, versions, memory_order_relaxed);
+    atomic_fetch_add_explicit(&news_of(spec)->met, versions, memory_order_relaxed);
 }

@@ -7,6 +7,8 @@
 
 /* A scan pays as much for so many gathered rows as for one that it merges. */
 #define GATHERED_PER_MERGED 8u
+/* Reading a row group takes as long as merging news for one in so many of its rows. */
+#define MERGED_SHARE        64u
 
 struct NewsReader {
     Scope *scope;
@@ -20,7 +22,9 @@ struct NewsReader {
     const Chunk *chunk; /* pinned, or NULL */
     const Gathered *gathered;
     uint32_t low, high;
-    bool has_columns; /* all that are wanted */
+    bool has_columns; /* chunks of all that are wanted */
+    bool patches_zone;
+    bool is_aside; /* it does without what was gathered, so gathering anew would not help it */
     uint32_t columns_room;
     NewsColumns columns;
     /* Both kinds, one among the other. */
@@ -72,33 +76,64 @@ static uint32_t find_key(const Gathered *gathered, uint32_t low, uint32_t high, 
     return low;
 }
 
-static const NewsColumn *find_column(const Gathered *gathered, uint32_t column_id)
+/* False if a wanted column was not gathered. */
+static bool find_columns(NewsReader *reader, const WantedColumns *wanted, const Gathered *gathered)
 {
-    for (uint32_t i = 0; i < gathered->columns_count; i++) {
-        if (gathered->columns[i].column_id == column_id)
-            return &gathered->columns[i];
-    }
-    return NULL;
-}
-
-static void find_columns(NewsReader *reader)
-{
-    const WantedColumns *wanted = reader->spec.wanted;
-
-    reader->has_columns = wanted && reader->gathered;
-    if (!reader->has_columns)
-        return;
     if (reader->columns_room < wanted->count) {
         reader->columns_room = wanted->count;
         reader->columns.columns = scope_new_array(reader->scope, const NewsColumn *, wanted->count);
     }
-    reader->columns.keys = reader->gathered->keys;
-    for (uint32_t i = 0; i < wanted->count && reader->has_columns; i++) {
+    reader->columns.keys = gathered->keys;
+    for (uint32_t i = 0; i < wanted->count; i++) {
         const RowColumn *column = &relation_schema(wanted->relation)->columns[wanted->columns[i]];
 
-        reader->columns.columns[i] = find_column(reader->gathered, column->column_id);
-        reader->has_columns = reader->columns.columns[i] != NULL;
+        reader->columns.columns[i] = gathered_column(gathered, column->column_id);
+        if (!reader->columns.columns[i])
+            return false;
     }
+    return true;
+}
+
+/* Whether the patches can be used where the file's rows lie outside a zone. If they move rows into
+   it, the group must be read after all, which is worth it only if merging would take longer. */
+static bool suits_zone(NewsReader *reader, const NewsSpec *spec, const Gathered *gathered)
+{
+    const NewsColumn *column = gathered_column(gathered, spec->excluding->column_id);
+
+    if (column && !patch_meets_zone(&column->patch, spec->excluding))
+        return true;
+    reader->patches_zone =
+        gathered->patched_count > spec->file->groups[spec->group].rows_count / MERGED_SHARE;
+    reader->is_aside = !reader->patches_zone;
+    return reader->patches_zone;
+}
+
+/* What the reader can use of the pinned set: all of it, or nothing. */
+static const Gathered *choose_gathered(NewsReader *reader, const NewsSpec *spec)
+{
+    const Gathered *gathered = gathered_of(reader->chunk);
+
+    reader->patches_zone = reader->is_aside = false;
+    if (!gathered || !spec->wanted)
+        return gathered;
+    if (!find_columns(reader, spec->wanted, gathered))
+        return NULL;
+    return !spec->excluding || suits_zone(reader, spec, gathered) ? gathered : NULL;
+}
+
+/* Returns the size of the largest patch of a wanted column. */
+static uint32_t survey_columns(NewsReader *reader)
+{
+    const WantedColumns *wanted = reader->spec.wanted;
+    uint32_t patched = 0;
+
+    reader->has_columns = wanted && reader->gathered;
+    for (uint32_t i = 0; wanted && reader->gathered && i < wanted->count; i++) {
+        reader->has_columns &= reader->columns.columns[i]->has_chunk;
+        patched = MAX(patched, reader->columns.columns[i]->patch.count);
+    }
+    reader->columns.has_patches = patched > 0;
+    return patched;
 }
 
 /* Tables whose scans meet much are moved early. Looks at a few rows would gain nothing by that. */
@@ -124,14 +159,14 @@ Status news_open_on(Ctx *ctx, Scope *scope, NewsReader *reader, const Snapshot *
     reader->gathered = gathered;
     reader->merge_at_end = false;
     reader->at = reader->count = reader->low = reader->high = 0;
-    find_columns(reader);
+    uint32_t patched = survey_columns(reader);
     if (gathered) {
         merge.floor = gathered->ts;
         reader->low = find_key(gathered, 0, gathered->count, spec->range.low, &equal);
         reader->high = spec->range.has_high ? find_key(gathered, reader->low, gathered->count,
                                                        spec->range.high, &equal)
                                             : gathered->count;
-        note_met(spec, (reader->high - reader->low) / GATHERED_PER_MERGED);
+        note_met(spec, (reader->high - reader->low + patched) / GATHERED_PER_MERGED);
     }
     return table_merge_open(ctx, scope, snapshot, &merge, &reader->merge);
 }
@@ -147,9 +182,29 @@ Status news_open(Ctx *ctx, Scope *scope, NewsReader *reader, const Snapshot *sna
         reader->chunk = gathered_find(spec, snapshot->read_ts);
         TRY(gathered_renew(ctx, snapshot, spec, &reader->chunk));
     }
-    TRY(news_open_on(ctx, scope, reader, snapshot, spec, gathered_of(reader->chunk)));
+    TRY(news_open_on(ctx, scope, reader, snapshot, spec, choose_gathered(reader, spec)));
 done:
     return st;
+}
+
+Status news_reopen(Ctx *ctx, Scope *scope, NewsReader *reader, const Snapshot *snapshot,
+                   KeyRange range)
+{
+    NewsSpec spec = reader->spec;
+
+    spec.range = range;
+    return news_open_on(ctx, scope, reader, snapshot, &spec, reader->gathered); /* TABLE-3 */
+}
+
+bool news_patches_zone(const NewsReader *reader)
+{
+    return reader->patches_zone;
+}
+
+void news_note_work(const NewsReader *reader, uint32_t versions)
+{
+    if (reader->spec.file && !reader->is_aside)
+        gathered_note_merged(&reader->spec, versions);
 }
 
 /* --- reading -------------------------------------------------------------------------------- */
@@ -168,8 +223,7 @@ static Status merge_more(Ctx *ctx, NewsReader *reader, uint32_t max)
     TRY(table_merge_next(ctx, reader->merge, reader->keys, reader->rows, max, &reader->count));
     reader->merge_at_end = reader->count < max;
     note_met(&reader->spec, reader->count);
-    if (reader->spec.file)
-        gathered_note_merged(&reader->spec, reader->count);
+    news_note_work(reader, reader->count);
 done:
     return st;
 }
@@ -232,9 +286,6 @@ static void take_gathered(NewsReader *reader, NewsBlock *out)
                        .places = gathered->places + low,
                        .first_number = reader->has_columns ? low : NEWS_NOT_GATHERED};
     reader->low = reader->high;
-    /* Making columns of them once more is what gathering is to spare. */
-    if (reader->spec.wanted && !reader->has_columns && reader->spec.file)
-        gathered_note_merged(&reader->spec, out->count);
 }
 
 Status news_next(Ctx *ctx, NewsReader *reader, uint32_t max, NewsBlock *out)

@@ -3,16 +3,24 @@
 // Table scans: vectors out of a walk. Rows of tier 5 are read from chunks of the columnar cache,
 // pinned while their row group is being read; a chunk that the cache does not admit is streamed
 // from its file, and few rows come from single pages or the row file. Rows of the tiers above are
-// decoded, or were once for all scans (table_gather.c), and take their places among them. The first
-// batches are small and grow, so that a scan of a few rows does not pay for room for thousands. One
-// thread a scan.
+// decoded, or were once for all scans (table_gather.c), and take their places among them, or are
+// patches of the file's rows (table_patch.h). The first batches are small and grow, so that a scan
+// of a few rows does not pay for room for thousands. One thread a scan.
 #include "base/scratch.h"
 #include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
+#include "storage/storage_core.h"
 #include "storage/table/table_walk.h"
 
 #define FIRST_ROWS      64
 #define ROWS_GROW       8
+/* The values of a batch take one in so many bytes of the largest row group, unless it gets too
+ * short. */
+#define BATCH_SHARE     4
+#define WIDE_ROWS_MIN   256
+/* Roughly the least memory that an open stream holds, of which a scan may have two row groups'
+ * worth. */
+#define STREAM_BYTES    ((size_t)32 << 10)
 /* A dictionary that new values are looked up in. */
 #define WOVEN_CODES_MAX 64u
 
@@ -26,6 +34,7 @@ typedef struct Column {
     Vector uncached;         /* their values, by place */
     ChunkBuffer buffer;
     ChunkBuffer gathered;
+    ChunkBuffer patched;
     ChunkBuffer woven;
 } Column;
 
@@ -38,7 +47,8 @@ typedef struct ColumnSet {
     RowCodec *codec;   /* of the others */
     uint32_t rows_max; /* what the buffers have room for */
     RowBuffer *rows;
-    StrView *keys; /* of new rows */
+    StrView *keys;                  /* of new rows */
+    uint32_t *patched, *patched_at; /* the entries of one column's patch, and their places */
     Vector *vectors;
     /* Only for a relation with stubs: */
     OverflowReader overflow;
@@ -49,9 +59,21 @@ typedef struct ColumnSet {
     uint32_t group;
     bool few; /* only what was cached is pinned */
     bool has_uncached;
+    bool closes_streams;   /* after each step, because it has too many */
     Scope *streams, *step; /* for the group's streams, and one step's values; NULL until needed */
     RowBuffer *file_rows;  /* for those of a row file */
 } ColumnSet;
+
+/* Values that take some places of a step from the file's rows. */
+typedef struct Overlay {
+    Vector values;
+    uint32_t count;
+    const uint32_t *at;
+    bool has_file_codes; /* those of the file's chunk */
+} Overlay;
+
+/* A later one covers an earlier one. */
+enum { OVERLAY_PATCH, OVERLAY_GATHERED, OVERLAY_NEW, OVERLAYS_COUNT };
 
 struct TableScan {
     RemoteTableScan *remote;
@@ -59,11 +81,12 @@ struct TableScan {
     TableWalk *walk;
     ColumnSet sets[2]; /* of table_scan_next and table_scan_rest */
     uint32_t rows_max, first_rows;
-    bool is_limited; /* few rows are wanted: a batch is no larger than all before it */
+    uint32_t rows_limit; /* of rows_max */
+    bool is_limited;     /* few rows are wanted: a batch is no larger than all before it */
     uint32_t rows_asked;
     bool descending, is_single_use;
     WalkRows rows; /* of the last batch */
-    uint32_t *picked_rows, *picked_at, *picked_gathered, *picked_gathered_at;
+    uint32_t *picked_rows, *picked_at, *picked_gathered, *picked_gathered_at, *first_places;
     Str *picked_new;
     Str *picked_keys;
 };
@@ -107,11 +130,26 @@ static void init_set(Scope *scope, ColumnSet *set, const ScanSpec *spec, uint32_
         set->columns[set->count - 1].type = sql_type(OID_BYTEA);
 }
 
+/* Wide rows come in smaller batches, so that a scan's memory follows the memory limit. */
+static void fit_memory(TableScan *scan, const StorageView *view)
+{
+    size_t group_bytes = view->storage->ros.group_bytes_max, row_bytes = 1;
+
+    for (ColumnSet *set = scan->sets; set < scan->sets + ARRAY_COUNT(scan->sets); set++) {
+        set->closes_streams = set->count * STREAM_BYTES > 2 * group_bytes;
+        for (uint32_t i = 0; i < set->count; i++)
+            row_bytes += phys_size[type_phys(set->columns[i].type)];
+    }
+    size_t rows = MAX(group_bytes / BATCH_SHARE / row_bytes, (size_t)WIDE_ROWS_MIN);
+    scan->rows_limit = (uint32_t)MIN(rows, (size_t)BATCH_ROWS_MAX);
+}
+
 Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const ScanSpec *spec,
                        TableScan **out)
 {
     TableScan *scan = scope_new(scope, TableScan);
 
+    scan->rows_limit = BATCH_ROWS_MAX;
     scan->is_limited = spec->first_rows && !relation_is_sharded(spec->relation->id);
     scan->first_rows =
         spec->first_rows ? MIN(spec->first_rows, (uint32_t)BATCH_ROWS_MAX) : FIRST_ROWS;
@@ -131,20 +169,25 @@ Status table_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const S
     uint32_t *columns = scope_new_array(scope, uint32_t, spec->columns_count);
     if (spec->columns_count)
         memcpy(columns, spec->columns, spec->columns_count * sizeof *columns);
-    *wanted = (WantedColumns){spec->relation, columns, spec->columns_count};
+    *wanted = (WantedColumns){spec->relation, columns, spec->columns_count,
+                              overflow_may_exist(spec->relation->id)};
     scan->scope = scope;
     scan->descending = spec->descending;
     scan->is_single_use = spec->is_single_use;
     init_set(scope, &scan->sets[0], spec, 0, early);
     if (spec->early_count)
         init_set(scope, &scan->sets[1], spec, early, spec->columns_count);
+    fit_memory(scan, snapshot->view);
     scope_defer(scope, unpin_all, scan);
-    for (uint32_t i = 0; overflow_may_exist(spec->relation->id) && i < 2; i++) {
+    for (uint32_t i = 0; wanted->has_stubs && i < 2; i++) {
         ColumnSet *set = &scan->sets[i];
         set->overflow = (OverflowReader){snapshot, spec->relation->id, set->codec};
         set->expanded = scope_open(scope, "expanded rows");
         set->rows_next = i == 0 ? 1 : BATCH_ROWS_MAX;
-        walk.wanted = NULL; /* stubs cannot be gathered as columns */
+    }
+    for (uint32_t i = 0; wanted->has_stubs && i < wanted->count; i++) {
+        if (phys_has_payload(type_phys(relation_schema(spec->relation)->columns[columns[i]].type)))
+            walk.wanted = NULL; /* stubs cannot be gathered as columns */
     }
     *out = scan;
     return table_walk_open(ctx, scope, snapshot, spec->relation->id, &walk, &scan->walk);
@@ -163,6 +206,20 @@ static bool is_covered_by_run(const WalkRows *rows)
     return !rows->file_rows && rows->runs_count == 1 && rows->runs->count == rows->count;
 }
 
+static bool has_patches(const WalkRows *rows)
+{
+    return rows->file && rows->columns->has_patches;
+}
+
+/* What the set's column `at` has changed in the step's row group; NULL: nothing. */
+static const Patch *patch_of(const ColumnSet *set, uint32_t at, const WalkRows *rows)
+{
+    if (!has_patches(rows) || !set->columns[at].source)
+        return NULL;
+    const Patch *patch = &rows->columns->columns[set->first + at]->patch;
+    return patch->count ? patch : NULL;
+}
+
 /* Buffers for what the step has; those that were outgrown stay in the scope. */
 static void make_room(Scope *scope, ColumnSet *set, uint32_t rows, const WalkRows *from)
 {
@@ -171,6 +228,11 @@ static void make_room(Scope *scope, ColumnSet *set, uint32_t rows, const WalkRow
     if (grows) {
         set->rows_max = rows;
         set->rows = set->file_rows = NULL;
+        set->patched = NULL;
+    }
+    if (has_patches(from) && !set->patched) {
+        set->patched = scope_new_scratch(scope, uint32_t, 2 * (size_t)rows);
+        set->patched_at = set->patched + rows;
     }
     if (from->new_count && !set->rows) {
         set->rows = row_buffer_new(scope, set->codec, rows, 0);
@@ -181,12 +243,15 @@ static void make_room(Scope *scope, ColumnSet *set, uint32_t rows, const WalkRow
         Column *column = &set->columns[i];
 
         if (grows)
-            column->buffer.values = column->gathered.values = column->woven.values = NULL;
+            column->buffer = column->gathered = column->patched = column->woven = (ChunkBuffer){0};
         if (from->file && !column->buffer.values)
             chunk_buffer_init(&column->buffer, scope, column->type, rows);
         if (from->gathered_count && !column->gathered.values)
             chunk_buffer_init(&column->gathered, scope, column->type, rows);
-        if (!walk_is_bytes(from) && !is_one_run(from) && !column->woven.values)
+        bool is_patched = patch_of(set, i, from) != NULL;
+        if (is_patched && !column->patched.values)
+            chunk_buffer_init(&column->patched, scope, column->type, rows);
+        if (!walk_is_bytes(from) && (is_patched || !is_one_run(from)) && !column->woven.values)
             chunk_buffer_init(&column->woven, scope, column->type, rows);
     }
 }
@@ -349,6 +414,22 @@ done:
     return st;
 }
 
+/* Only the values stay, in the column's buffer and the step's scope. */
+static Status read_and_close_stream(Ctx *ctx, ColumnSet *set, Column *column, WalkRun span,
+                                    const uint32_t *places, uint32_t count)
+{
+    Status st = OK;
+    RosStream stream = column->stream;
+    Vector all;
+
+    TRY(ros_stream_read(ctx, &stream, span.first, span.count, &all));
+    chunk_buffer_gather(&column->buffer, &all, places, count, &column->uncached);
+    TRY(vector_own(ctx, set->step, &column->uncached, 0, count));
+done:
+    scope_reset(set->streams);
+    return st;
+}
+
 static Status read_uncached(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows *rows)
 {
     Status st = OK;
@@ -360,8 +441,12 @@ static Status read_uncached(Ctx *ctx, TableScan *scan, ColumnSet *set, const Wal
         is_covered_by_run(rows) ? NULL : scope_new_scratch(set->step, uint32_t, rows->count);
     WalkRun span = places ? find_span(rows, places) : *rows->runs;
     for (uint32_t i = 0; i < set->count; i++) {
-        if (is_uncached(&set->columns[i]))
-            TRY(read_stream(ctx, &set->columns[i], span, places, rows->count));
+        Column *column = &set->columns[i];
+
+        if (is_uncached(column) && set->closes_streams)
+            TRY(read_and_close_stream(ctx, set, column, span, places, rows->count));
+        else if (is_uncached(column))
+            TRY(read_stream(ctx, column, span, places, rows->count));
     }
 done:
     return st;
@@ -443,6 +528,60 @@ static void read_gathered(const ColumnSet *set, uint32_t at, const WalkRows *row
     *out = (Vector){.type = column->type, .phys = PHYS_STRING, .form = VECTOR_FLAT, .values = keys};
 }
 
+/* The first of numbers[at, end), which ascend, that is not below `wanted`; else `end`. */
+static uint32_t find_number(const uint32_t *numbers, uint32_t at, uint32_t end, uint32_t wanted)
+{
+    if (at == end || numbers[at] >= wanted)
+        return at;
+    /* Unless numbers repeat, it is no farther away than their difference. */
+    uint32_t count = end - at;
+    if (wanted - numbers[at] < count && numbers[at + wanted - numbers[at]] >= wanted)
+        count = wanted - numbers[at];
+    for (; count > 1; count -= count / 2)
+        at += numbers[at + count / 2] < wanted ? count / 2 : 0;
+    return at + 1;
+}
+
+/* Sets `patched` and `patched_at` for the step, and returns their count. */
+static uint32_t find_patched(const ColumnSet *set, const Patch *patch, const WalkRows *rows)
+{
+    const uint32_t *file_rows = rows->file_rows;
+    uint32_t count = 0;
+    uint32_t next = patch_find(patch, file_rows ? file_rows[0] : rows->runs->first);
+
+    /* A row repeats where it stands in for inserted ones. */
+    for (uint32_t at = 0, end = rows->count; file_rows && at < end && next < patch->count; next++) {
+        uint32_t row = patch->rows[next];
+
+        for (at = find_number(file_rows, at, end, row); at < end && file_rows[at] == row; at++) {
+            set->patched[count] = next;
+            set->patched_at[count++] = at;
+        }
+    }
+    for (uint32_t i = 0; !rows->file_rows && i < rows->runs_count; i++) {
+        const WalkRun *run = &rows->runs[i];
+
+        for (; next < patch->count && patch->rows[next] < run->first + run->count; next++) {
+            if (patch->rows[next] < run->first)
+                continue; /* it was deleted */
+            set->patched[count] = next;
+            set->patched_at[count++] = run->at + patch->rows[next] - run->first;
+        }
+    }
+    return count;
+}
+
+static Overlay read_patch(const ColumnSet *set, uint32_t at, const WalkRows *rows)
+{
+    const Patch *patch = patch_of(set, at, rows);
+    Overlay overlay = {.count = patch ? find_patched(set, patch, rows) : 0, .at = set->patched_at};
+
+    if (overlay.count)
+        chunk_gather(&patch->values, set->patched, overlay.count, &set->columns[at].patched,
+                     &overlay.values);
+    return overlay;
+}
+
 /* --- all together --------------------------------------------------------------------------- */
 
 /* out[at + i] = from[i], or, if there are places, out[places[i]] = from[i]. */
@@ -503,23 +642,25 @@ static void put_values(Woven *woven, const Vector *from, uint32_t count, uint32_
 }
 
 /* The codes that a chunk has for new values; false: it lacks one. */
-static bool put_codes(const Chunk *chunk, const Vector *from, uint32_t count,
-                      const uint32_t *places, uint32_t *codes)
+static bool put_codes(const Chunk *chunk, const Overlay *overlays, uint32_t *codes)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t code = chunk_find_code(chunk, from, i);
+    for (const Overlay *from = overlays; from < overlays + OVERLAYS_COUNT; from++) {
+        for (uint32_t i = 0; i < from->count; i++) {
+            uint32_t code = from->has_file_codes ? from->values.indexes[i]
+                                                 : chunk_find_code(chunk, &from->values, i);
 
-        if (code == chunk->dictionary_count)
-            return false;
-        codes[places[i]] = code;
+            if (code == chunk->dictionary_count)
+                return false;
+            codes[from->at[i]] = code;
+        }
     }
     return true;
 }
 
 /* Texts of a few values keep their dictionary, by which they are grouped and filtered; false: a new
-   one is not in it. `shared`: gathered ones have its codes. */
-static bool weave_codes(const Column *column, const WalkRows *rows, const Vector *fresh,
-                        const Vector *gathered, bool shared, Vector *out)
+   one is not in it. */
+static bool weave_codes(const Column *column, const WalkRows *rows, const Overlay *overlays,
+                        Vector *out)
 {
     const Chunk *chunk = column->chunk;
     uint32_t *codes = column->woven.indexes;
@@ -536,11 +677,7 @@ static bool weave_codes(const Column *column, const WalkRows *rows, const Vector
         buffer.indexes = codes + run->at;
         chunk_read(chunk, run->first, run->count, &buffer, &woven);
     }
-    for (uint32_t i = 0; i < rows->gathered_count && shared; i++)
-        codes[rows->gathered_at[i]] = gathered->indexes[i];
-    if (!shared && !put_codes(chunk, gathered, rows->gathered_count, rows->gathered_at, codes))
-        return false;
-    if (!put_codes(chunk, fresh, rows->new_count, rows->new_at, codes))
+    if (!put_codes(chunk, overlays, codes))
         return false;
     woven.type = column->type;
     woven.indexes = codes;
@@ -549,8 +686,8 @@ static bool weave_codes(const Column *column, const WalkRows *rows, const Vector
 }
 
 /* As weave_codes, for a column that is streamed. */
-static bool weave_stream_codes(const Column *column, const WalkRows *rows, const Vector *fresh,
-                               const Vector *gathered, Vector *out)
+static bool weave_stream_codes(const Column *column, const WalkRows *rows, const Overlay *overlays,
+                               Vector *out)
 {
     Vector coded = column->uncached;
     uint32_t *codes = column->woven.indexes, last = 0;
@@ -565,23 +702,22 @@ static bool weave_stream_codes(const Column *column, const WalkRows *rows, const
     coded.type = column->type;
     Chunk used = {
         .dictionary = coded.values, .dictionary_count = last + 1, .validity = coded.validity};
-    if (!put_codes(&used, gathered, rows->gathered_count, rows->gathered_at, codes) ||
-        !put_codes(&used, fresh, rows->new_count, rows->new_at, codes))
+    if (!put_codes(&used, overlays, codes))
         return false;
     *out = coded;
     return true;
 }
 
 /* True if the column of a step with new rows is in *out, as codes. */
-static bool keeps_codes(const Column *column, const WalkRows *rows, const Vector *gathered,
-                        bool shared, Vector *out)
+static bool keeps_codes(const Column *column, const WalkRows *rows, const Overlay *overlays,
+                        Vector *out)
 {
     if (!rows->file)
         return false;
     if (is_uncached(column))
-        return weave_stream_codes(column, rows, out, gathered, out);
+        return weave_stream_codes(column, rows, overlays, out);
     return column->chunk && column->chunk->form == CHUNK_CODES &&
-           weave_codes(column, rows, out, gathered, shared, out);
+           weave_codes(column, rows, overlays, out);
 }
 
 static void put_file_rows(const Column *column, const WalkRows *rows, Woven *woven)
@@ -609,8 +745,10 @@ static void put_file_rows(const Column *column, const WalkRows *rows, Woven *wov
     }
 }
 
-/* The file's rows, then the gathered and the other new ones (`*out` has these) in their places. */
-static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vector *out)
+/* The file's rows, then their patch, the gathered and the other new ones (`*out` has these) in
+   their places. */
+static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, const Overlay *patch,
+                  Vector *out)
 {
     const Column *column = &set->columns[at];
     const Chunk *chunk = rows->file ? column->chunk : NULL;
@@ -622,16 +760,21 @@ static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vecto
                    .validity = column->woven.validity,
                    .rows_count = rows->count,
                    .width = (uint32_t)__builtin_ctz(phys_size[phys])};
-    bool any_new = rows->new_count + rows->gathered_count > 0, shared = false;
-    Vector gathered = {0};
+    bool any_new = patch->count + rows->new_count + rows->gathered_count > 0;
+    Overlay overlays[OVERLAYS_COUNT] = {
+        [OVERLAY_PATCH] = *patch,
+        [OVERLAY_GATHERED] = {.count = rows->gathered_count, .at = rows->gathered_at},
+        [OVERLAY_NEW] = {.values = *out, .count = rows->new_count, .at = rows->new_at}};
+    Overlay *gathered = &overlays[OVERLAY_GATHERED];
 
     ASSERT(phys_size[phys] == 1u << woven.width && woven.width < ARRAY_COUNT(put_by_width));
-    if (rows->gathered_count) {
-        read_gathered(set, at, rows, &gathered);
-        shared = column->source && rows->columns->columns[set->first + at]->codes_of_file;
+    if (gathered->count) {
+        read_gathered(set, at, rows, &gathered->values);
+        gathered->has_file_codes =
+            chunk && column->source && rows->columns->columns[set->first + at]->codes_of_file;
     }
     if (!rows->file && rows->new_count == 0) {
-        *out = gathered;
+        *out = gathered->values;
     } else if (rows->file_rows && !any_new && chunk) {
         /* Nothing to weave in: texts keep their dictionary. */
         chunk_gather(chunk, rows->file_rows, rows->count, &column->buffer, out);
@@ -639,13 +782,13 @@ static void weave(const ColumnSet *set, uint32_t at, const WalkRows *rows, Vecto
     } else if (rows->file && !any_new && is_uncached(column)) {
         *out = column->uncached;
         out->type = column->type;
-    } else if (!any_new || !keeps_codes(column, rows, &gathered, shared, out)) {
+    } else if (!any_new || !keeps_codes(column, rows, overlays, out)) {
         if (rows->file)
             put_file_rows(column, rows, &woven);
-        if (rows->gathered_count)
-            put_values(&woven, &gathered, rows->gathered_count, 0, rows->gathered_at);
-        if (rows->new_count)
-            put_values(&woven, out, rows->new_count, 0, rows->new_at);
+        for (const Overlay *from = overlays; from < overlays + OVERLAYS_COUNT; from++) {
+            if (from->count)
+                put_values(&woven, &from->values, from->count, 0, from->at);
+        }
         *out = woven.vector;
     }
 }
@@ -668,10 +811,12 @@ static Status read_set(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows
             chunk_prefetch(set->columns[i].chunk, rows->file_rows, rows->count);
     }
     for (uint32_t i = 0; !walk_is_bytes(rows) && i < set->count; i++) {
-        if (is_one_run(rows))
+        Overlay patch = read_patch(set, i, rows);
+
+        if (is_one_run(rows) && patch.count == 0)
             read_run(&set->columns[i], rows->runs, &set->columns[i].buffer, &set->vectors[i]);
         else
-            weave(set, i, rows, &set->vectors[i]);
+            weave(set, i, rows, &patch, &set->vectors[i]);
     }
     *out = (Batch){rows->count, set->count, set->vectors};
 done:
@@ -684,9 +829,9 @@ Status table_scan_next(Ctx *ctx, TableScan *scan, Batch *out)
 {
     Status st = OK;
 
-    if (scan->rows_max < BATCH_ROWS_MAX) {
+    if (scan->rows_max < scan->rows_limit) {
         uint32_t grown = scan->is_limited ? scan->rows_asked : scan->rows_max * ROWS_GROW;
-        scan->rows_max = MIN(MAX(grown, scan->first_rows), (uint32_t)BATCH_ROWS_MAX);
+        scan->rows_max = MIN(MAX(grown, scan->first_rows), scan->rows_limit);
         scan->rows_asked += scan->rows_max;
     }
     if (scan->remote)
@@ -708,13 +853,32 @@ static void pick_new(TableScan *scan, uint32_t at, uint32_t place, WalkRows *out
     scan->picked_new[out->new_count++] = scan->rows.new_rows[at];
 }
 
-/* The last batch's rows that are named, as a step of their own. */
-static void pick_rows(TableScan *scan, const uint32_t *rows, uint32_t count, WalkRows *out)
+/* The file's row for each of the places. An inserted row gets its neighbour's, so that the rows
+   keep their order and a stream need not go back. */
+static void pick_file_rows(const WalkRows *all, const uint32_t *places, uint32_t count,
+                           uint32_t *out)
+{
+    const WalkRun *run = all->runs;
+
+    if (all->file_rows) {
+        for (uint32_t i = 0; i < count; i++)
+            out[i] = all->file_rows[places[i]];
+    } else if (is_covered_by_run(all)) {
+        for (uint32_t i = 0, first = run->first; i < count; i++)
+            out[i] = first + places[i];
+    } else {
+        for (uint32_t i = 0; i < count; i++) {
+            while (run + 1 < all->runs + all->runs_count && run[1].at <= places[i])
+                run++;
+            out[i] = run->first + MIN(places[i] - MIN(places[i], run->at), run->count - 1);
+        }
+    }
+}
+
+/* The last batch's rows at these places, as a step of their own. */
+static void pick_rows(TableScan *scan, const uint32_t *places, uint32_t count, WalkRows *out)
 {
     const WalkRows *all = &scan->rows;
-    uint32_t run = 0, fresh = 0, gathered = 0;
-    /* New rows get a file row that is near, so that a stream need not go back for it. */
-    uint32_t any_row = all->file && !all->file_rows ? all->runs->first : 0;
 
     *out = *all;
     out->count = count;
@@ -725,36 +889,27 @@ static void pick_rows(TableScan *scan, const uint32_t *rows, uint32_t count, Wal
     out->new_at = scan->picked_at;
     out->gathered = scan->picked_gathered;
     out->gathered_at = scan->picked_gathered_at;
-    if (is_one_run(all)) {
-        uint32_t first = all->runs->first;
-
+    if (walk_is_bytes(all)) {
         for (uint32_t i = 0; i < count; i++)
-            scan->picked_rows[i] = first + (rows ? rows[i] : i);
+            pick_new(scan, places[i], i, out);
         return;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t place = rows ? rows[i] : i;
-
-        scan->picked_rows[i] = any_row;
-        if (walk_is_bytes(all)) {
-            pick_new(scan, place, i, out);
-            continue;
-        }
-        while (fresh < all->new_count && all->new_at[fresh] < place)
-            fresh++;
-        while (gathered < all->gathered_count && all->gathered_at[gathered] < place)
-            gathered++;
-        if (fresh < all->new_count && all->new_at[fresh] == place) {
-            pick_new(scan, fresh, i, out);
-        } else if (gathered < all->gathered_count && all->gathered_at[gathered] == place) {
-            scan->picked_gathered[out->gathered_count] = all->gathered[gathered];
-            scan->picked_gathered_at[out->gathered_count++] = i;
-        } else {
-            scan->picked_rows[i] = walk_file_row(all, place, &run);
+    for (uint32_t i = 0, at = 0; i < all->new_count && at < count; i++) {
+        at = find_number(places, at, count, all->new_at[i]);
+        if (at < count && places[at] == all->new_at[i])
+            pick_new(scan, i, at, out);
+    }
+    for (uint32_t i = 0, at = 0; i < all->gathered_count && at < count; i++) {
+        at = find_number(places, at, count, all->gathered_at[i]);
+        if (at < count && places[at] == all->gathered_at[i]) {
+            scan->picked_gathered[out->gathered_count] = all->gathered[i];
+            scan->picked_gathered_at[out->gathered_count++] = at;
         }
     }
     if (out->new_count + out->gathered_count == count)
         out->file = NULL;
+    else
+        pick_file_rows(all, places, count, scan->picked_rows);
 }
 
 Status table_scan_rest(Ctx *ctx, TableScan *scan, const uint32_t *rows, uint32_t count, Batch *out)
@@ -767,13 +922,16 @@ Status table_scan_rest(Ctx *ctx, TableScan *scan, const uint32_t *rows, uint32_t
     if (count == scan->rows.count)
         return read_set(ctx, scan, &scan->sets[1], &scan->rows, out);
     if (!scan->picked_rows) {
-        scan->picked_rows = scope_new_scratch(scan->scope, uint32_t, 4 * (size_t)BATCH_ROWS_MAX);
+        scan->picked_rows = scope_new_scratch(scan->scope, uint32_t, 5 * (size_t)BATCH_ROWS_MAX);
         scan->picked_at = scan->picked_rows + BATCH_ROWS_MAX;
         scan->picked_gathered = scan->picked_at + BATCH_ROWS_MAX;
         scan->picked_gathered_at = scan->picked_gathered + BATCH_ROWS_MAX;
+        scan->first_places = scan->picked_gathered_at + BATCH_ROWS_MAX;
         scan->picked_new = scope_new_scratch(scan->scope, Str, 2 * (size_t)BATCH_ROWS_MAX);
         scan->picked_keys = scan->picked_new + BATCH_ROWS_MAX;
     }
-    pick_rows(scan, rows, count, &picked);
+    for (uint32_t i = 0; !rows && i < count; i++)
+        scan->first_places[i] = i;
+    pick_rows(scan, rows ? rows : scan->first_places, count, &picked);
     return read_set(ctx, scan, &scan->sets[1], &picked, out);
 }

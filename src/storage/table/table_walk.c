@@ -18,6 +18,8 @@
 #define WIDE_SHARE    8
 /* A step ends after so many deletions in a row, so that the next can seek past the rest. */
 #define STEP_DEAD_MAX 512
+/* Finding a key in a file takes as long as merging so many versions. */
+#define FIND_PRICE    24
 
 struct TableWalk {
     const Snapshot *snapshot;
@@ -34,7 +36,8 @@ struct TableWalk {
     RosFile *file;
     uint32_t low, high;
     bool few;
-    uint32_t checked_group; /* the zones let it pass; UINT32_MAX: none yet */
+    uint32_t checked_group;    /* against the zones; UINT32_MAX: none yet */
+    const ScanZone *excluding; /* none of its rows lies in this one; or NULL */
     bool has_skipped_group;
     /* By row groups: the one that is read, and the ends of the segment's part. */
     bool by_group;
@@ -96,6 +99,51 @@ static KeyRange group_range(const TableWalk *walk, uint32_t group)
     return range;
 }
 
+/* True if no row that the file has for the group can be in the zone. */
+static Status is_excluded(Ctx *ctx, RosFile *file, uint32_t group, const ScanZone *zone,
+                          bool *excluded)
+{
+    Status st = OK;
+    uint32_t column = ros_file_column(file, zone->column_id);
+    const ParquetStats *stats;
+
+    *excluded = false;
+    if (column == UINT32_MAX)
+        goto done;
+    TRY(ros_file_stats(ctx, file, group, column, &stats));
+    if (!stats->has_bounds)
+        *excluded = stats->nulls_count == file->groups[group].rows_count;
+    else
+        *excluded = (zone->has_low && datum_compare(&stats->max, &zone->low) < 0) ||
+                    (zone->has_high && datum_compare(&stats->min, &zone->high) > 0);
+    if (!*excluded && zone->has_low && zone->has_high &&
+        datum_compare(&zone->low, &zone->high) == 0) {
+        TRY(ros_file_may_have(ctx, file, group, column, &zone->low, excluded));
+        *excluded = !*excluded;
+    }
+done:
+    return st;
+}
+
+/* Sets `excluding` for the group. */
+static Status check_group(Ctx *ctx, TableWalk *walk, uint32_t group)
+{
+    Status st = OK;
+
+    if (walk->checked_group == group)
+        goto done;
+    walk->excluding = NULL;
+    for (uint32_t i = 0; i < walk->spec.zones_count && !walk->excluding; i++) {
+        bool excluded;
+
+        TRY(is_excluded(ctx, walk->file, group, &walk->spec.zones[i], &excluded));
+        walk->excluding = excluded ? &walk->spec.zones[i] : NULL;
+    }
+    walk->checked_group = group;
+done:
+    return st;
+}
+
 /* Clears *may_have if tier 3 is known to have no news in the range of a walk through few rows. */
 static Status filter_wos(Ctx *ctx, const TableWalk *walk, bool *may_have)
 {
@@ -109,6 +157,14 @@ static Status filter_wos(Ctx *ctx, const TableWalk *walk, bool *may_have)
 
     return view_asks_wos(snapshot->view, question.floor) ? stored_keys_ask(ctx, &question, may_have)
                                                          : OK;
+}
+
+static void forget_block(TableWalk *walk)
+{
+    walk->news = (NewsBlock){0};
+    walk->block_at = 0;
+    if (walk->snapshot->own)
+        walk->own_rollbacks = walk->snapshot->own->rollbacks_count;
 }
 
 static Status open_news(Ctx *ctx, TableWalk *walk)
@@ -129,11 +185,9 @@ static Status open_news(Ctx *ctx, TableWalk *walk)
         spec.group = walk->group;
         spec.whole = group_range(walk, walk->group);
         spec.wanted = walk->spec.wanted;
+        spec.excluding = walk->excluding;
     }
-    walk->news = (NewsBlock){0};
-    walk->block_at = 0;
-    if (walk->snapshot->own)
-        walk->own_rollbacks = walk->snapshot->own->rollbacks_count;
+    forget_block(walk);
     return news_open(ctx, walk->part, walk->reader, walk->snapshot, &spec);
 }
 
@@ -154,6 +208,7 @@ static bool cut_range(TableWalk *walk)
 /* The part of the segment that lies in the row group `walk->group`. */
 static Status open_group(Ctx *ctx, TableWalk *walk)
 {
+    Status st = OK;
     const RosGroup *rows = &walk->file->groups[walk->group];
     KeyRange group = group_range(walk, walk->group);
 
@@ -164,7 +219,12 @@ static Status open_group(Ctx *ctx, TableWalk *walk)
         cut_high(&walk->range, group.high);
     walk->low = MAX(walk->low, rows->first_row);
     walk->high = MAX(walk->low, MIN(walk->rows_end, rows->first_row + rows->rows_count));
-    return open_news(ctx, walk);
+    TRY(check_group(ctx, walk, walk->group));
+    TRY(open_news(ctx, walk));
+    if (news_patches_zone(walk->reader))
+        walk->excluding = NULL;
+done:
+    return st;
 }
 
 /* False: the walk's range ends with the row group that was read. */
@@ -330,7 +390,8 @@ static Status reread(Ctx *ctx, TableWalk *walk)
     } else {
         walk->range.low = str_copy(walk->part, key);
     }
-    TRY(open_news(ctx, walk));
+    forget_block(walk);
+    TRY(news_reopen(ctx, walk->part, walk->reader, walk->snapshot, walk->range));
 done:
     return st;
 }
@@ -377,9 +438,13 @@ static bool take_new(TableWalk *walk, uint32_t place, WalkRows *out)
 
 void walk_file_rows(const WalkRows *rows, uint32_t *out)
 {
+    if (rows->file_rows) {
+        memcpy(out, rows->file_rows, rows->count * sizeof *out);
+        return;
+    }
     for (uint32_t i = 0; i < rows->count; i++)
-        out[i] = rows->file_rows ? rows->file_rows[i] : rows->runs[0].first;
-    for (uint32_t i = 0; !rows->file_rows && i < rows->runs_count; i++) {
+        out[i] = rows->runs[0].first;
+    for (uint32_t i = 0; i < rows->runs_count; i++) {
         const WalkRun *run = &rows->runs[i];
 
         for (uint32_t row = 0; row < run->count; row++)
@@ -388,35 +453,6 @@ void walk_file_rows(const WalkRows *rows, uint32_t *out)
 }
 
 /* --- groups --------------------------------------------------------------------------------- */
-
-/* True if no row of the group can be in all zones. */
-static Status is_excluded(Ctx *ctx, TableWalk *walk, uint32_t group, bool *excluded)
-{
-    Status st = OK;
-    const ParquetStats *stats;
-
-    *excluded = false;
-    for (uint32_t i = 0; i < walk->spec.zones_count && !*excluded; i++) {
-        const ScanZone *zone = &walk->spec.zones[i];
-        uint32_t column = ros_file_column(walk->file, zone->column_id);
-
-        if (column == UINT32_MAX)
-            continue;
-        TRY(ros_file_stats(ctx, walk->file, group, column, &stats));
-        if (!stats->has_bounds)
-            *excluded = stats->nulls_count == walk->file->groups[group].rows_count;
-        else
-            *excluded = (zone->has_low && datum_compare(&stats->max, &zone->low) < 0) ||
-                        (zone->has_high && datum_compare(&stats->min, &zone->high) > 0);
-        if (!*excluded && zone->has_low && zone->has_high &&
-            datum_compare(&zone->low, &zone->high) == 0) {
-            TRY(ros_file_may_have(ctx, walk->file, group, column, &zone->low, excluded));
-            *excluded = !*excluded;
-        }
-    }
-done:
-    return st;
-}
 
 /* The group of the next row of the file, and the part of the group that is still to come; groups
    without a row that is wanted are passed over. False: the file has no more rows. */
@@ -431,10 +467,8 @@ static Status find_group(Ctx *ctx, TableWalk *walk, uint32_t *group, uint32_t *l
         const RosGroup *rows = &walk->file->groups[*group];
         *low = MAX(walk->low, rows->first_row);
         *high = MIN(walk->high, rows->first_row + rows->rows_count);
-        excluded = false;
-        if (walk->checked_group != *group)
-            TRY(is_excluded(ctx, walk, *group, &excluded));
-        walk->checked_group = *group;
+        TRY(check_group(ctx, walk, *group));
+        excluded = walk->excluding != NULL;
         walk->has_skipped_group |= excluded;
         /* Of several walks through parts of a group one counts it. */
         snapshot_count(walk->snapshot, COUNT_SKIPPED_GROUPS, excluded && *low == rows->first_row);
@@ -560,10 +594,12 @@ static Status find_place(Ctx *ctx, TableWalk *walk, const Step *step, uint32_t *
         Str key = walk->news.keys[walk->block_at];
 
         TRY(pin_keys(ctx, walk, step->group));
-        if (walk->group_keys)
+        if (walk->group_keys) {
             *at = ros_keys_find(walk->group_keys, key, step->low, step->high, exact);
-        else
+        } else {
             TRY(ros_rows_find(ctx, walk->file, step->group, key, at, exact));
+            news_note_work(walk->reader, FIND_PRICE);
+        }
     } else {
         *at = place / 2;
         *exact = place % 2;

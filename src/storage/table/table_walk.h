@@ -57,17 +57,6 @@ static inline bool walk_is_bytes(const WalkRows *rows)
     return !rows->file && rows->gathered_count == 0;
 }
 
-/* The file's row at a place that no new row has. Places are asked for in ascending order; *run
-   begins at 0. */
-static inline uint32_t walk_file_row(const WalkRows *rows, uint32_t place, uint32_t *run)
-{
-    if (rows->file_rows)
-        return rows->file_rows[place];
-    while (place >= rows->runs[*run].at + rows->runs[*run].count)
-        ++*run;
-    return rows->runs[*run].first + place - rows->runs[*run].at;
-}
-
 /* The file's row of each place; where a new one goes, any. */
 void walk_file_rows(const WalkRows *rows, uint32_t *out);
 
