@@ -36,12 +36,15 @@ static Status create_elements(Ddl *d, const AstList *elements, const Object *sch
     Status st = OK;
     BindEnv bind = *d->bind;
     DdlEnv env = *d->env;
+    SessionInfo session = *bind.session;
     Oid *path = scope_new_array(d->scope, Oid, ++bind.search_path_count);
 
     for (uint32_t i = 0; i < bind.search_path_count; i++)
         path[i] = i ? bind.search_path[i - 1] : schema->oid;
     bind.search_path = path;
     bind.role = schema->owner;
+    session.schema = schema->name;
+    bind.session = &session;
     env.bind = &bind;
     for (size_t k = 0; k < ARRAY_COUNT(order); k++) {
         for (uint32_t i = 0; i < elements->count; i++) {

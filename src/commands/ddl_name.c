@@ -337,13 +337,12 @@ static Status temp_schema(Ddl *d, const AstName *name, AstPersistence persistenc
 {
     Status st = OK;
     const Object *database;
-    const Schema *schema = NULL;
+    Str in = name->schema.ptr ? name->schema : d->bind->session->schema;
+    const Schema *schema = in.len ? catalog_schema(d->catalog, in) : NULL;
 
     *out = 0;
-    if (name->schema.ptr != NULL && !str_is(name->schema, "pg_temp"))
-        schema = catalog_schema(d->catalog, name->schema);
-    bool named = str_is(name->schema, "pg_temp") ||
-                 (schema && schema->object.oid == catalog_temp_schema(d->catalog));
+    bool named =
+        str_is(in, "pg_temp") || (schema && schema->object.oid == catalog_temp_schema(d->catalog));
     if (persistence != AST_TEMPORARY && !named)
         return OK;
     if (name->schema.ptr != NULL && !named)

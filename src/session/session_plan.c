@@ -68,6 +68,8 @@ static void resolve_search_path(Session *session)
         if (str_is(name, "$user"))
             name = session->info.user;
         const Schema *schema = catalog_schema(session->catalog, name);
+        if (schema == NULL && session->info.schema.ptr == NULL && str_is(name, "pg_temp"))
+            keep_current_schema(session, name); /* its first object creates it */
         if (schema == NULL ||
             !(acl_privileges(session->catalog, session->role, &schema->object) & ACL_USAGE))
             continue;

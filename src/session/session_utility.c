@@ -528,14 +528,16 @@ static Status vacuum(Session *session, Run *run)
         TRY(ast_option_bool(&session->ctx, option, &erases));
     if (erases && ast->tables.count)
         FAIL(&session->ctx, E_SYNTAX, "VACUUM (ERASE) takes no tables: it covers all databases");
+    option = ast_option_find(&ast->options, "only_indexes");
+    if (option)
+        TRY(ast_option_bool(&session->ctx, option, &list.only_indexes));
+    if (erases && list.only_indexes)
+        FAIL(&session->ctx, E_SYNTAX, "VACUUM cannot have both ERASE and ONLY_INDEXES");
     if (erases)
         return features_erasure()->run(session, run->scope);
     option = ast_option_find(&ast->options, "skip_locked");
     if (option)
         TRY(ast_option_bool(&session->ctx, option, &list.skips_locked));
-    option = ast_option_find(&ast->options, "only_indexes");
-    if (option)
-        TRY(ast_option_bool(&session->ctx, option, &list.only_indexes));
     TRY(collect_tables(session, ast, &list));
     TRY(visit_tables(session, run, &list, ast->vacuum));
     if (wants_statistics)

@@ -189,6 +189,7 @@ def test_a_deleted_row_takes_two_writes(program):
         writes = count_writes(server, client, "VACUUM (ONLY_INDEXES) t")
         expect(writes == (40 + 1) * 50, f"cleaning takes {writes} writes")
         expect(count_writes(server, client, "VACUUM (ONLY_INDEXES) t") == 0, "something was left")
+        expect(error_of(client.run("VACUUM (ONLY_INDEXES, ERASE)")) == "42601", "ERASE ignores ONLY_INDEXES")
         verify(client, "by_tag")
 
 
