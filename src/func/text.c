@@ -48,18 +48,19 @@ static bool is_ascii(Str text)
 /* Byte offset of character `index` (from 0), the length if there are fewer. */
 static size_t char_offset(Str text, int64_t index)
 {
+    size_t at = 0;
+
     if (index <= 0)
         return 0;
-    if (is_ascii(text))
-        return MIN((size_t)index, text.len);
-    size_t at = 0;
-    while (at < text.len) {
-        at++;
-        while (at < text.len && ((unsigned char)text.ptr[at] & 0xC0) == 0x80)
-            at++;
-        if (--index == 0)
-            break;
+    /* So many bytes have no more characters than are left to pass. */
+    while (index > 0 && at < text.len) {
+        size_t bytes = MIN((size_t)index, text.len - at);
+
+        index -= (int64_t)str_utf8_length(str_make(text.ptr + at, bytes));
+        at += bytes;
     }
+    while (at < text.len && ((unsigned char)text.ptr[at] & 0xC0) == 0x80)
+        at++;
     return at;
 }
 
