@@ -38,7 +38,8 @@ typedef struct Gathering {
     /* The updated rows of one block of news. */
     ARRAY(uint32_t) updated_rows;
     ARRAY(Str) updated_versions;
-    Scope *own; /* of what is needed meanwhile */
+    ARRAY(Str) old_versions; /* of those that were found in the row file */
+    Scope *own;              /* of what is needed meanwhile */
     Scope *cached;
     const Chunk *file_keys; /* pinned; NULL until they are needed */
     uint32_t found_count;
@@ -55,18 +56,25 @@ static GroupNews *news_of(const NewsSpec *spec)
 
 /* --- rows ----------------------------------------------------------------------------------- */
 
-static Status find_in_file(Ctx *ctx, Gathering *self, Str key, uint32_t *row, bool *exact)
+/* *old is the file's row as bytes if they came with it; else it is left alone. */
+static Status find_in_file(Ctx *ctx, Gathering *self, Str key, NewsPlace *place, Str *old)
 {
     Status st = OK;
     RosFile *file = self->spec->file;
     uint32_t group = self->spec->group;
+    RowFound found = {0};
 
     if (!self->file_keys && row_file_exists(file) && self->found_count++ < ROW_FILE_KEYS_MAX &&
         !ros_file_is_cached(file, group, ROS_KEY_COLUMN))
-        return ros_rows_find(ctx, file, group, key, row, exact);
-    if (!self->file_keys)
+        TRY(row_file_find(ctx, self->patches ? self->own : NULL, file, group, key, &found));
+    if (found.is_answered && found.is_exact && self->patches)
+        *old = found.bytes;
+    if (!found.is_answered && !self->file_keys)
         TRY(ros_file_pin(ctx, file, group, ROS_KEY_COLUMN, &self->file_keys));
-    *row = ros_keys_find(self->file_keys, key, 0, self->file_keys->rows_count, exact);
+    if (!found.is_answered)
+        found.row =
+            ros_keys_find(self->file_keys, key, 0, self->file_keys->rows_count, &found.is_exact);
+    *place = news_place(found.row, found.is_exact);
 done:
     return st;
 }
@@ -74,20 +82,18 @@ done:
 static Status add_row(Ctx *ctx, Gathering *self, Str key, Str row, NewsPlace place)
 {
     Status st = OK;
-    bool exact;
+    Str old = {0};
     void *bytes;
 
-    if (place == NEWS_PLACE_UNKNOWN) {
-        uint32_t at;
-
-        TRY(find_in_file(ctx, self, key, &at, &exact));
-        place = news_place(at, exact);
-    }
+    if (place == NEWS_PLACE_UNKNOWN)
+        TRY(find_in_file(ctx, self, key, &place, &old));
     if (!row.ptr && place % 2 == 0)
         goto done; /* it hides nothing */
     if (row.ptr && place % 2 == 1 && self->patches) {
         array_push(self->own, &self->updated_rows, place / 2);
         array_push(self->own, &self->updated_versions, row);
+        if (old.len)
+            array_push(self->own, &self->old_versions, old);
         goto done;
     }
     TRY(scope_alloc_data(ctx, self->cached, key.len + row.len, &bytes));
@@ -101,6 +107,17 @@ static Status add_row(Ctx *ctx, Gathering *self, Str key, Str row, NewsPlace pla
     array_push(self->own, &self->places, place);
 done:
     return st;
+}
+
+static Status patch_updated(Ctx *ctx, Gathering *self)
+{
+    uint32_t count = self->updated_rows.count;
+    UpdatedRows rows = {count, self->updated_rows.data, self->updated_versions.data,
+                        self->old_versions.count == count ? self->old_versions.data : NULL};
+
+    self->patched_count += count;
+    self->updated_rows.count = self->updated_versions.count = self->old_versions.count = 0;
+    return count ? patch_maker_add(ctx, self->patches, &rows) : OK;
 }
 
 static Status add_rows(Ctx *ctx, Gathering *self)
@@ -121,11 +138,7 @@ static Status add_rows(Ctx *ctx, Gathering *self)
         for (uint32_t i = 0; i < block.count; i++)
             TRY(add_row(ctx, self, block.keys[i], block.rows[i],
                         block.places ? block.places[i] : NEWS_PLACE_UNKNOWN));
-        if (self->updated_rows.count)
-            TRY(patch_maker_add(ctx, self->patches, self->updated_rows.data,
-                                self->updated_versions.data, self->updated_rows.count));
-        self->patched_count += self->updated_rows.count;
-        self->updated_rows.count = self->updated_versions.count = 0;
+        TRY(patch_updated(ctx, self));
     } while (!block.is_last);
 done:
     if (self->file_keys)
@@ -381,10 +394,24 @@ static Status renew(Ctx *ctx, Gathering *self, GroupNews *news, const Chunk **ch
     *chunk = renewed;
     news->ts = self->snapshot->read_ts;
     atomic_store(&news->enough, price_of(gathered_of(renewed)));
+    /* The next scan will probably meet as many keys, and had better look for each only once. */
+    if (self->base && !self->file_keys)
+        gathered_note_merged(self->spec, self->found_count * NEWS_FIND_PRICE);
     atomic_store(&news->latest, next);
     atomic_fetch_add_explicit(&store->gathers_count, 1, memory_order_relaxed);
 done:
     return st;
+}
+
+static bool has_wanted(const Gathered *gathered, const WantedColumns *wanted)
+{
+    for (uint32_t i = 0; wanted && i < wanted->count; i++) {
+        const RowColumn *column = &relation_schema(wanted->relation)->columns[wanted->columns[i]];
+
+        if (!gathered_column(gathered, column->column_id))
+            return false;
+    }
+    return true;
 }
 
 Status gathered_renew(Ctx *ctx, const Snapshot *snapshot, const NewsSpec *spec, const Chunk **chunk)
@@ -394,7 +421,8 @@ Status gathered_renew(Ctx *ctx, const Snapshot *snapshot, const NewsSpec *spec, 
     Gathering self = {.snapshot = snapshot, .spec = spec, .base = gathered_of(*chunk)};
     uint64_t enough = (uint64_t)atomic_load(&news->enough) + rows / GATHER_SHARE;
 
-    if (atomic_load(&news->met) <= enough)
+    if (atomic_load(&news->met) <= enough ||
+        (self.base && self.base->ts == snapshot->read_ts && has_wanted(self.base, spec->wanted)))
         return OK;
     if (spec->wanted && !self.base && !column_cache_is_roomy(spec->file->store->cache))
         enough += rows / COMPARE_SHARE;

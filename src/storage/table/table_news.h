@@ -88,6 +88,9 @@ static inline uint32_t news_number(const NewsBlock *news, uint32_t at)
     return news->first_number == NEWS_NOT_GATHERED ? NEWS_NOT_GATHERED : news->first_number + at;
 }
 
+/* Finding a key in a file takes as long as merging so many versions. */
+#define NEWS_FIND_PRICE 40u
+
 typedef struct NewsReader NewsReader;
 
 /* Its memory belongs to `scope`; it may be opened many times. */

@@ -179,22 +179,24 @@ done:
     return st;
 }
 
-Status patch_maker_add(Ctx *ctx, PatchMaker *self, const uint32_t *rows, const Str *versions,
-                       uint32_t count)
+Status patch_maker_add(Ctx *ctx, PatchMaker *self, const UpdatedRows *updated)
 {
     Status st = OK;
+    uint32_t count = updated->count;
     const PatchSpec *spec = &self->spec;
 
-    if (count == 0 || spec->columns_count == 0)
+    if (spec->columns_count == 0)
         return OK;
     Scope *own = scope_open(NULL, "old rows");
     Comparison of = {.scope = scope_open(own, "old values"),
-                     .from = {spec->file, spec->group, rows, count},
-                     .versions = versions};
+                     .from = {spec->file, spec->group, updated->rows, count},
+                     .versions = updated->versions,
+                     .old_rows = updated->old_versions};
     for (uint32_t i = 0; i < count; i++)
-        array_push(self->scope, &self->rows, rows[i]);
+        array_push(self->scope, &self->rows, updated->rows[i]);
     /* One read of the row file spares decoding a page for each column. */
-    if (table_prefers_row_file(spec->file, spec->group, NULL, count / spec->columns_count)) {
+    if (!of.old_rows &&
+        table_prefers_row_file(spec->file, spec->group, NULL, count / spec->columns_count)) {
         Str *old_rows = scope_new_array(own, Str, count);
         bool is_answered;
 

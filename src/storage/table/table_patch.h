@@ -29,14 +29,19 @@ typedef struct PatchSpec {
     uint32_t columns_count;
 } PatchSpec;
 
+typedef struct UpdatedRows {
+    uint32_t count;
+    const uint32_t *rows;    /* of the group */
+    const Str *versions;     /* the newest */
+    const Str *old_versions; /* what the file has; NULL: the caller has not read it */
+} UpdatedRows;
+
 typedef struct PatchMaker PatchMaker;
 
 /* The changed values are charged to `scope`. The spec is copied, but not what it points to. */
 PatchMaker *patch_maker_new(Scope *scope, const PatchSpec *spec);
-/* Compares the newest versions of some rows of the group with the file. The rows ascend, also from
-   call to call, and a call takes at most BATCH_ROWS_MAX. */
-Status patch_maker_add(Ctx *ctx, PatchMaker *self, const uint32_t *rows, const Str *versions,
-                       uint32_t count);
+/* The rows ascend, also from call to call, and a call takes at most BATCH_ROWS_MAX. */
+Status patch_maker_add(Ctx *ctx, PatchMaker *self, const UpdatedRows *updated);
 /* The patch of the spec's column `at`, in `scope`. Rows that were not added keep their values from
    `older`, which may be NULL. */
 Status patch_maker_finish(Ctx *ctx, Scope *scope, const PatchMaker *self, uint32_t at,

@@ -18,8 +18,6 @@
 #define WIDE_SHARE    8
 /* A step ends after so many deletions in a row, so that the next can seek past the rest. */
 #define STEP_DEAD_MAX 512
-/* Finding a key in a file takes as long as merging so many versions. */
-#define FIND_PRICE    24
 
 struct TableWalk {
     const Snapshot *snapshot;
@@ -598,7 +596,7 @@ static Status find_place(Ctx *ctx, TableWalk *walk, const Step *step, uint32_t *
             *at = ros_keys_find(walk->group_keys, key, step->low, step->high, exact);
         } else {
             TRY(ros_rows_find(ctx, walk->file, step->group, key, at, exact));
-            news_note_work(walk->reader, FIND_PRICE);
+            news_note_work(walk->reader, NEWS_FIND_PRICE);
         }
     } else {
         *at = place / 2;
