@@ -31,6 +31,7 @@ struct Worker {
     Scope *scope; /* as long as the query */
     Scope *batch; /* until the source's next batch */
     uint32_t id;
+    uint32_t position;    /* of its morsel among all of the query's: the order of a serial run */
     Pipeline *pipeline;   /* being run */
     const Gate *gathered; /* the gate that keeps this worker's output for the caller, or NULL */
     void *gathered_in;    /* the gate's, for the morsel */
@@ -78,6 +79,7 @@ struct Query {
     const Snapshot *written;         /* as ExecEnv.written, if only a feed hides the writes */
     bool overlaps_writes;            /* its feed need not pause the workers */
     struct Ordered *ordered;         /* of the gate that workers are running up to, or NULL */
+    uint32_t positions_count;        /* given out so far; see Worker.position */
     uint64_t rows_modified;
     _Atomic uint64_t spilled_bytes; /* before compression */
     Mutex lock;                     /* of the two below, which any worker may add to */
@@ -191,6 +193,7 @@ struct Pipeline {
     void **states;   /* the source's, by worker */
     uint64_t weight; /* of it in the statement's progress */
     uint32_t morsels;
+    uint32_t first_position; /* see Worker.position */
     _Atomic uint32_t morsel_next;
     _Atomic bool stop;           /* a limit is reached */
     bool is_prepared, in_morsel; /* of pipeline_run_batch */

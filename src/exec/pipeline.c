@@ -97,6 +97,7 @@ Status pipeline_run_morsel(Worker *worker, Pipeline *pipeline, uint32_t morsel)
     Status st = OK;
     Source *source = pipeline->source;
 
+    worker->position = pipeline->first_position + morsel;
     TRY(source->ops->begin(worker, source, morsel, &pipeline->states[worker->id]));
     for (bool has_more = true; has_more;)
         TRY(push_batch(worker, pipeline, &has_more));
@@ -190,6 +191,8 @@ static Status pipeline_run(Query *query, void *arg)
     TRY(pipeline->source->ops->prepare(query, pipeline->source, &pipeline->morsels));
     if (pipeline->morsels == 0)
         goto done;
+    pipeline->first_position = query->positions_count + 1;
+    query->positions_count += pipeline->morsels + 1;
     uint32_t workers =
         pipeline->source->reads_ahead ? 1 : MIN(query->workers_max, pipeline->morsels);
     Gate *gate = workers > 1 ? gate_find(pipeline->first) : NULL;
@@ -200,6 +203,7 @@ static Status pipeline_run(Query *query, void *arg)
         st = gate_run(query, pipeline, gate, workers);
     else
         st = query_parallel(query, workers, run_unordered, pipeline);
+    query->caller->position = query->positions_count; /* for rows that later steps push */
 done:
     return st;
 }

@@ -91,11 +91,9 @@ void spill_close(SpillFile *file)
     file->file = NULL;
 }
 
-/* What is in the buffer becomes a block. */
-static Status flush(Ctx *ctx, SpillFile *file)
+Status spill_write_block(Ctx *ctx, SpillFile *file, Str block, uint64_t *at)
 {
     Status st = OK;
-    Str block = strbuf_str(&file->buffer);
     char *packed = mem_try_alloc(sizeof(BlockHead) + compress_bound(COMPRESSION_LZ4, block.len));
     uint64_t before = atomic_fetch_add(&file->query->spilled_bytes, block.len);
     size_t bytes = block.len;
@@ -113,11 +111,21 @@ static Status flush(Ctx *ctx, SpillFile *file)
     memcpy(packed, &head, sizeof head);
     TRY(quota_spill_grow(ctx, &file->quota, sizeof head + bytes));
     TRY(file_write(ctx, file->file, packed, sizeof head + bytes, file->bytes));
+    *at = file->bytes;
     file->bytes += sizeof head + bytes;
     file->plain_bytes += block.len;
-    strbuf_clear(&file->buffer);
 done:
     mem_free(packed);
+    return st;
+}
+
+/* What is in the buffer becomes a block. */
+static Status flush(Ctx *ctx, SpillFile *file)
+{
+    uint64_t at;
+    Status st = spill_write_block(ctx, file, strbuf_str(&file->buffer), &at);
+
+    strbuf_clear(&file->buffer);
     return st;
 }
 
@@ -179,15 +187,46 @@ Status spill_rewind(Ctx *ctx UNUSED, SpillFile *file)
     return OK;
 }
 
-static Status read_exactly(Ctx *ctx, SpillFile *file, void *to, size_t bytes)
+static Status read_exactly(Ctx *ctx, const SpillFile *file, uint64_t at, void *to, size_t bytes)
 {
     Status st = OK;
     size_t got;
 
-    TRY(file_read_some(ctx, file->file, to, bytes, file->read_at, &got));
+    TRY(file_read_some(ctx, file->file, to, bytes, at, &got));
     if (got < bytes)
         FAIL(ctx, E_DATA_CORRUPTED, "a temporary file ends before its time");
-    file->read_at += got;
+done:
+    return st;
+}
+
+/* Reads the content of the block whose head lies at `at`. */
+static Status read_content(Ctx *ctx, const SpillFile *file, uint64_t at, BlockHead head, char *to)
+{
+    Status st = OK;
+
+    if (head.packed_bytes == head.bytes)
+        return read_exactly(ctx, file, at + sizeof head, to, head.bytes);
+    char *packed = mem_try_alloc(head.packed_bytes);
+    if (!packed)
+        FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
+    TRY(read_exactly(ctx, file, at + sizeof head, packed, head.packed_bytes));
+    TRY(decompress_block(ctx, COMPRESSION_LZ4, str_make(packed, head.packed_bytes), to,
+                         head.bytes));
+done:
+    mem_free(packed);
+    return st;
+}
+
+Status spill_read_block(Ctx *ctx, const SpillFile *file, uint64_t at, Scope *scope, uint8_t **out)
+{
+    Status st = OK;
+    BlockHead head;
+    void *memory;
+
+    TRY(read_exactly(ctx, file, at, &head, sizeof head));
+    TRY(scope_alloc_data(ctx, scope, head.bytes, &memory));
+    TRY(read_content(ctx, file, at, head, memory));
+    *out = memory;
 done:
     return st;
 }
@@ -196,24 +235,13 @@ done:
 static Status read_block(Ctx *ctx, SpillFile *file)
 {
     Status st = OK;
-    char *packed = NULL;
     BlockHead head;
 
-    TRY(read_exactly(ctx, file, &head, sizeof head));
-    char *to = strbuf_reserve(&file->buffer, head.bytes);
-    if (head.packed_bytes == head.bytes) {
-        TRY(read_exactly(ctx, file, to, head.bytes));
-    } else {
-        packed = mem_try_alloc(head.packed_bytes);
-        if (!packed)
-            FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
-        TRY(read_exactly(ctx, file, packed, head.packed_bytes));
-        TRY(decompress_block(ctx, COMPRESSION_LZ4, str_make(packed, head.packed_bytes), to,
-                             head.bytes));
-    }
+    TRY(read_exactly(ctx, file, file->read_at, &head, sizeof head));
+    TRY(read_content(ctx, file, file->read_at, head, strbuf_reserve(&file->buffer, head.bytes)));
+    file->read_at += sizeof head + head.packed_bytes;
     file->buffer.len += head.bytes;
 done:
-    mem_free(packed);
     return st;
 }
 

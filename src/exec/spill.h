@@ -38,6 +38,11 @@ uint64_t spill_plain_bytes(const SpillFile *file);
 Status spill_rewind(Ctx *ctx, SpillFile *file);
 Status spill_read(Ctx *ctx, SpillFile *file, TupleBuffer *into, Tuple *out, Str *key, bool *found);
 
+/* A file may hold blocks of bytes instead of tuples. Writes one; *at is where it lies. */
+Status spill_write_block(Ctx *ctx, SpillFile *file, Str block, uint64_t *at);
+/* Reads such a block into `scope`, 16-byte aligned. Several threads may do so at once. */
+Status spill_read_block(Ctx *ctx, const SpillFile *file, uint64_t at, Scope *scope, uint8_t **out);
+
 /* A worker's files by partition, opened when first written. */
 typedef struct SpillSet {
     const TupleLayout *layout;

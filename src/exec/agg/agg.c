@@ -15,13 +15,6 @@ static AggStage *stage_of(Source *source)
 
 // --- the worker's state -------------------------------------------------------------------------
 
-/* Grouping sets are derived by a scan of the table that they are added to. */
-static bool is_merged_by_parts(const Worker *worker, const AggStage *self)
-{
-    return worker->query->workers_max > 1 && !self->stage.key_prefix && !self->has_late &&
-           !agg_order_matters(self) && self->plan->aggregate.sets_count == 0;
-}
-
 static Status compile_item(Worker *worker, AggStage *self, AggState *state, uint32_t at)
 {
     Status st = OK;
@@ -40,7 +33,7 @@ static Status compile_item(Worker *worker, AggStage *self, AggState *state, uint
     if (expr->agg.filter)
         TRY(eval_compile(worker, expr->agg.filter, &visible, &state->filters[at]));
     state->orders[at] = scope_new_array(worker->scope, Eval *, expr->agg.order_count + 1);
-    for (uint32_t i = 0; i < expr->agg.order_count && !expr->agg.distinct; i++)
+    for (uint32_t i = 0; item->late && !expr->agg.distinct && i < expr->agg.order_count; i++)
         TRY(eval_compile(worker, expr->agg.order[i].expr, &visible, &state->orders[at][i]));
     state->calls[at] = (AggCall){.ctx = worker->ctx,
                                  .scope = worker->scope,
@@ -48,13 +41,6 @@ static Status compile_item(Worker *worker, AggStage *self, AggState *state, uint
                                  .arg_types = item->arg_types,
                                  .result_type = expr->type,
                                  .io = worker->query->env->io};
-    if (item->deferred && expr->agg.distinct)
-        state->distinct[at] = agg_table_new(scope_open(worker->scope, "distinct"), item->sort.types,
-                                            item->sort.columns_count, 0);
-    else if (item->deferred)
-        state->ordered[at] = sorter_new(worker->scope, &item->sort);
-    if (state->distinct[at])
-        state->distinct[at]->separates_parts = is_merged_by_parts(worker, self);
 done:
     return st;
 }
@@ -70,37 +56,104 @@ static uint64_t groups_expected(const Worker *worker, const Plan *plan)
     return groups > 0 ? (uint64_t)MIN(groups, EXPECTED_MAX) : 0;
 }
 
-Status agg_state_new(Worker *worker, AggStage *self, AggState **out)
+static Status compile_state(Worker *worker, AggStage *self, AggState **out)
 {
     Status st = OK;
     Scope *scope = worker->scope;
     AggState *state = scope_new(scope, AggState);
     uint32_t items = self->items_count + 1;
-    Visible visible = visible_of(self->plan->children[0]);
 
     state->worker = worker;
-    state->spilled.layout = &self->input_layout;
     state->args = scope_new_array(scope, Eval **, items);
     state->filters = scope_new_array(scope, Eval *, items);
     state->whens = scope_new_array(scope, AggWhen *, items);
     state->orders = scope_new_array(scope, Eval **, items);
     state->calls = scope_new_array(scope, AggCall, items);
-    state->distinct = scope_new_array(scope, AggTable *, items);
-    state->distinct_files = scope_new_array(scope, AggFiles *, items);
-    state->ordered = scope_new_array(scope, Sorter *, items);
+    if (self->has_deferred) {
+        state->distinct = scope_new_array(scope, LocalGroups, items);
+        state->grouped = scope_new_array(scope, RowParts *, items);
+        state->ordered = scope_new_array(scope, Sorter *, items);
+    }
     state->keys.columns = scope_new_array(scope, Vector, self->keys_count + 1);
     state->keys.columns_count = self->keys_count;
-    TRY(eval_compile_list(worker, &self->plan->aggregate.groups, &visible, &state->groups));
     for (uint32_t i = 0; i < self->items_count; i++)
         TRY(compile_item(worker, self, state, i));
     *out = state;
+done:
+    return st;
+}
+
+/* A DISTINCT item partitions its input itself, so it takes the rows before they are diverted. */
+static bool takes_rows_first(const AggStage *self, const AggItem *item)
+{
+    return item->deferred && !self->diverts_all;
+}
+
+void agg_state_begin(AggState *state, const AggStage *self, Scope *scope, AggTable *table)
+{
+    state->scope = scope;
+    state->table = table;
+    state->local = (LocalGroups){.table = table};
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        state->calls[i].scope = scope;
+        if (self->items[i].deferred && state->is_final == self->diverts_all)
+            agg_deferred_begin(state, self, i);
+    }
+}
+
+static void allow_diverting(AggState *state, const AggStage *self)
+{
+    Worker *worker = state->worker;
+
+    state->local.shape = self->shape;
+    if (self->diverts_all)
+        state->local.mode = LOCAL_SEALED;
+    /* Grouping sets are derived by a scan of the table that they are added to. */
+    state->table->separates_parts =
+        worker->query->workers_max > 1 && self->plan->aggregate.sets_count == 0;
+    if (!self->has_ordered_set)
+        return;
+    Scope *states = scope_open(worker->scope, "states");
+    state->local.states_scope = states;
+    for (uint32_t i = 0; i < self->items_count; i++)
+        state->calls[i].scope = states;
+}
+
+Status agg_state_new(Worker *worker, AggStage *self, AggState **out)
+{
+    Status st = OK;
+    Scope *scope = worker->scope;
+    Visible visible = visible_of(self->plan->children[0]);
+    AggState *state;
+
+    TRY(compile_state(worker, self, &state));
+    TRY(eval_compile_list(worker, &self->plan->aggregate.groups, &visible, &state->groups));
+    *out = state;
     if (self->plain) {
         state->one = scope_alloc(scope, self->states_bytes + 16);
+        agg_state_begin(state, self, scope, NULL);
         goto done;
     }
-    state->table = agg_table_new(scope, self->key_types, self->keys_count, self->states_bytes);
-    state->table->keys_expected = groups_expected(worker, self->plan);
-    state->table->separates_parts = is_merged_by_parts(worker, self);
+    agg_state_begin(state, self, scope,
+                    agg_table_new(scope, self->key_types, self->keys_count, self->states_bytes));
+    local_groups_expect(&state->local, groups_expected(worker, self->plan));
+    if (self->shape)
+        allow_diverting(state, self);
+done:
+    return st;
+}
+
+Status agg_final_state_new(Worker *worker, AggStage *self, AggState **out)
+{
+    Status st = OK;
+    const Plan *child = self->plan->children[0];
+    Vector *input = scope_new_array(worker->scope, Vector, child->columns_count + 1);
+
+    for (uint32_t i = 0; i < child->columns_count; i++)
+        vector_init_const(&input[i], worker->scope, child->columns[i].type, NULL);
+    TRY(compile_state(worker, self, out));
+    (*out)->is_final = true;
+    (*out)->input = input;
 done:
     return st;
 }
@@ -201,15 +254,34 @@ static bool update_few(AggState *state, const AggStage *self, uint32_t at,
     return item->info->update_few(args, &few->few, few->states);
 }
 
+/* Gives an item its arguments for the rows of state->keys. These are rows[] of those whose groups
+   were found, or all of them. */
+static Status take_arguments(AggState *state, AggStage *self, uint32_t at, const Batch *in,
+                             const uint32_t *rows, const Vector *const *args)
+{
+    uint32_t count = in ? in->rows_count : state->keys.rows_count;
+    bool is_late = self->items[at].late;
+
+    if (!is_late && state->few->few.groups_count && rows == NULL &&
+        update_few(state, self, at, args))
+        return OK;
+    point_states(state, self, at, rows, count);
+    if (is_late)
+        return agg_ordered_add(state, self, at, in, args);
+    return agg_update(state, self, at, args, count);
+}
+
 static Status push_item(AggState *state, AggStage *self, uint32_t at, const Batch *in)
 {
     Status st = OK;
     const AggItem *item = &self->items[at];
-    const Vector *args[16];
+    const Expr *expr = item->expr;
+    const Vector *args[AGG_ARGS_MAX + 1];
     const uint32_t *rows;
+    Vector descending;
     Batch passed;
 
-    ASSERT(item->expr->args_count <= ARRAY_COUNT(args));
+    ASSERT(expr->args_count <= AGG_ARGS_MAX);
     if (item->follows)
         goto done;
     if (state->whens[at] && state->few->few.groups_count)
@@ -217,36 +289,105 @@ static Status push_item(AggState *state, AggStage *self, uint32_t at, const Batc
     TRY(filter_rows(state, at, in, &passed, &rows));
     if (passed.rows_count == 0)
         goto done;
-    for (uint32_t i = 0; i < item->expr->args_count; i++)
+    for (uint32_t i = 0; i < expr->args_count; i++)
         TRY(eval_run_argument(state->worker, state->args[at][i], &passed, &args[i]));
-    if (item->deferred) {
+    if (item->info->ordered_set) { /* see func/agg_ordered.c */
+        vector_init_const(&descending, state->worker->batch, sql_type(OID_BOOL),
+                          &expr->agg.order[0].descending);
+        args[expr->args_count] = &descending;
+    }
+    if (expr->agg.distinct) {
         Batch keys = state->keys;
         if (rows)
             batch_slice(&state->keys, state->worker->batch, &keys, rows, passed.rows_count);
-        st = agg_deferred_add(state, self, at, &passed, args);
+        st = agg_distinct_add(state, self, at, args);
         state->keys = keys;
         goto done;
     }
-    if (state->few->few.groups_count && rows == NULL && update_few(state, self, at, args))
-        goto done;
-    point_states(state, self, at, rows, passed.rows_count);
-    TRY(agg_update(state, self, at, args, passed.rows_count));
+    TRY(take_arguments(state, self, at, &passed, rows, args));
 done:
     return st;
 }
+
+/* Pushes the items that take the rows first, or the others. */
+static Status push_items(AggState *state, AggStage *self, const Batch *in, bool first)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        if (takes_rows_first(self, &self->items[i]) == first)
+            TRY(push_item(state, self, i, in));
+    }
+done:
+    return st;
+}
+
+/* The keys of a morsel are thinly spread over their range, so a large array would not pay. */
+#define FINAL_ARRAY_BYTES ((size_t)64 << 10)
 
 /* Each row's group into state->few or state->tuples. */
 static Status find_groups(AggState *state)
 {
     Status st = OK;
-    Ctx *ctx = state->worker->ctx;
+    Worker *worker = state->worker;
+    size_t array_bytes = state->is_final ? FINAL_ARRAY_BYTES : spill_threshold(worker->query) / 4;
 
-    if (!query_has_fast_paths(state->worker->query))
-        return agg_table_find(ctx, state->table, &state->keys, NULL, state->tuples);
-    TRY(agg_groups_find(ctx, state->worker->batch, state->few, state->table, &state->keys));
+    if (!query_has_fast_paths(worker->query))
+        return agg_table_find(worker->ctx, state->table, &state->keys, NULL, state->tuples);
+    TRY(agg_groups_find(worker->ctx, worker->batch, state->few, state->table, &state->keys));
     if (state->few->few.groups_count == 0)
-        TRY(agg_table_find_direct(ctx, state->worker->batch, state->table, &state->keys,
-                                  spill_threshold(state->worker->query) / 4, state->tuples));
+        TRY(agg_table_find_direct(worker->ctx, worker->batch, state->table, &state->keys,
+                                  array_bytes, state->tuples));
+done:
+    return st;
+}
+
+/* Takes the keys from the first columns of rows that were partitioned. */
+static void set_keys(AggState *state, const Batch *rows)
+{
+    reserve_rows(state);
+    state->few->few.groups_count = 0;
+    state->keys.rows_count = rows->rows_count;
+    for (uint32_t i = 0; i < state->keys.columns_count; i++)
+        state->keys.columns[i] = rows->columns[i];
+}
+
+Status agg_push_diverted(AggState *state, AggStage *self, const Batch *rows)
+{
+    Status st = OK;
+    Batch in = {rows->rows_count, self->plan->children[0]->columns_count, state->input};
+
+    set_keys(state, rows);
+    for (uint32_t i = 0; i < self->diverted_count; i++)
+        in.columns[self->diverted_slots[i]] = rows->columns[self->keys_count + i];
+    TRY(find_groups(state));
+    TRY(push_items(state, self, &in, false));
+done:
+    return st;
+}
+
+Status agg_push_distinct(AggState *state, AggStage *self, uint32_t at, const Batch *rows)
+{
+    Status st = OK;
+    Worker *worker = state->worker;
+    const AggItem *item = &self->items[at];
+    const Vector *args[AGG_ARGS_MAX];
+
+    if (state->local.mode != LOCAL_OPEN) {
+        if (state->grouped[at] == NULL)
+            state->grouped[at] = row_parts_new(state->scope, item->grouped_shape);
+        TRY(row_parts_add_batch(worker, state->grouped[at], rows));
+        return row_parts_limit(worker, state->grouped[at],
+                               local_groups_room(worker->query, &state->local));
+    }
+    set_keys(state, rows);
+    for (uint32_t i = 0; i < item->expr->args_count; i++)
+        args[i] = &rows->columns[self->keys_count + i];
+    if (!self->plain)
+        TRY(find_groups(state));
+    TRY(take_arguments(state, self, at, NULL, NULL, args));
+    if (state->local.shape)
+        local_groups_review(worker->query, &state->local, rows->rows_count);
 done:
     return st;
 }
@@ -257,27 +398,46 @@ static bool pushes_widest(const AggState *state, const AggStage *self)
     return self->widest_set < self->plan->aggregate.sets_count && !state->sets_derived;
 }
 
-static bool is_crowded(const AggState *state, const AggStage *self)
+/* Diverts the rows, and aggregates those whose group the closed table has. */
+static Status divert_rows(AggState *state, AggStage *self, const Batch *in)
 {
-    return self->can_spill && state->table->tuples.bytes > spill_threshold(state->worker->query);
+    Status st = OK;
+    Worker *worker = state->worker;
+    uint32_t columns = self->keys_count + self->diverted_count;
+    Batch rows = {in->rows_count, columns, scope_new_array(worker->batch, Vector, columns)};
+    KeptRows *kept = scope_new_scratch(worker->batch, KeptRows, 1);
+
+    memcpy(rows.columns, state->keys.columns, self->keys_count * sizeof(Vector));
+    for (uint32_t i = 0; i < self->diverted_count; i++)
+        rows.columns[self->keys_count + i] = in->columns[self->diverted_slots[i]];
+    kept->tuples = state->tuples;
+    TRY(local_groups_divert(worker, &state->local, &rows, kept));
+    if (kept->count == 0)
+        goto done;
+    batch_slice(&rows, worker->batch, in, kept->rows, kept->count);
+    TRY(push_items(state, self, &rows, false));
+done:
+    return st;
 }
 
 static Status push_grouped(AggState *state, AggStage *self, const Batch *in)
 {
     Status st = OK;
-    Batch kept = *in;
 
     state->keys.rows_count = in->rows_count;
     state->few->few.groups_count = 0;
-    if (state->full)
-        TRY(agg_spill_rows(state, self, in, &kept));
-    else if (self->has_sorted_keys)
+    if (state->local.mode != LOCAL_OPEN) {
+        TRY(push_items(state, self, in, true));
+        return divert_rows(state, self, in);
+    }
+    if (self->has_sorted_keys)
         TRY(agg_table_find_sorted(state->worker->ctx, state->table, &state->keys, state->tuples));
     else if (!self->plain && !self->groups_deferred)
         TRY(find_groups(state));
-    for (uint32_t i = 0; i < self->items_count && kept.rows_count; i++)
-        TRY(push_item(state, self, i, &kept));
-    state->full |= is_crowded(state, self) && !pushes_widest(state, self);
+    for (uint32_t i = 0; i < self->items_count && in->rows_count; i++)
+        TRY(push_item(state, self, i, in));
+    if (!self->plain && !self->groups_deferred && !pushes_widest(state, self))
+        local_groups_review(state->worker->query, &state->local, in->rows_count);
 done:
     return st;
 }
@@ -306,7 +466,6 @@ done:
 static Status push_set(AggState *state, AggStage *self, const Batch *in, const Vector *all,
                        uint32_t set)
 {
-    state->set = set;
     agg_set_keys(self, state->worker->batch, set, all, state->keys.columns);
     return push_grouped(state, self, in);
 }
@@ -325,42 +484,8 @@ Status agg_push_batch(AggState *state, AggStage *self, const Batch *in)
         if (!widest || set == self->widest_set)
             TRY(push_set(state, self, in, all, set));
     }
-    if (widest && is_crowded(state, self))
+    if (widest && local_groups_is_crowded(state->worker->query, &state->local))
         TRY(agg_derive_early(state, self));
-done:
-    return st;
-}
-
-Status agg_push_spilled(AggState *state, AggStage *self, const Batch *in)
-{
-    Status st = OK;
-    Scope *scope = state->worker->batch;
-    Batch rows = *in, some;
-    uint32_t left = in->rows_count;
-    Vector *all;
-
-    if (self->plan->aggregate.sets_count == 0)
-        return agg_push_batch(state, self, in);
-    rows.columns_count--;
-    const int32_t *sets = in->columns[rows.columns_count].values;
-    uint32_t *picked = scope_new_array(scope, uint32_t, in->rows_count);
-    bool *taken = scope_new_array(scope, bool, in->rows_count);
-    for (uint32_t first = 0; left > 0; first++) {
-        uint32_t count = 0;
-
-        for (uint32_t row = first; row < in->rows_count && !taken[first]; row++) {
-            if (sets[row] == sets[first])
-                picked[count++] = row;
-        }
-        for (uint32_t i = 0; i < count; i++)
-            taken[picked[i]] = true;
-        if (count == 0)
-            continue;
-        left -= count;
-        batch_slice(&some, scope, &rows, picked, count);
-        TRY(eval_groups(state, self, &some, &all));
-        TRY(push_set(state, self, &some, all, (uint32_t)sets[first]));
-    }
 done:
     return st;
 }
@@ -435,6 +560,7 @@ done:
 
 typedef struct ReadState {
     GroupReader *reader;
+    AggMerger *merger;
     AggScan scan;
     Tuple *tuples;
     bool done;
@@ -444,23 +570,33 @@ static Status read_prepare(Query *query UNUSED, Source *source, uint32_t *morsel
 {
     AggStage *self = stage_of(source);
 
-    *morsels = self->plain ? 1 : self->tables_count;
+    *morsels = self->plain ? 1 : self->parts.morsels;
+    source->cheap = self->plain || self->parts.whole;
     return OK;
 }
 
 static Status read_begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
 {
+    Status st = OK;
     AggStage *self = stage_of(source);
     ReadState *state = *arg;
+    const AggTable *table = self->parts.whole;
 
     if (state == NULL) {
         *arg = state = scope_new(worker->scope, ReadState);
         state->reader = group_reader_new(worker, self);
         state->tuples = scope_new_scratch(worker->scope, Tuple, self->plain ? 1 : BATCH_ROWS_MAX);
     }
-    if (!self->plain)
-        state->scan = agg_scan(self->tables[morsel]);
-    return OK;
+    if (self->plain)
+        goto done;
+    if (table == NULL) {
+        if (state->merger == NULL)
+            state->merger = agg_merger_new(worker, self);
+        TRY(agg_merger_run(state->merger, morsel, &table));
+    }
+    state->scan = agg_scan(table);
+done:
+    return st;
 }
 
 /* Drops the groups that the next stage would drop, before all of their columns are made. */
@@ -522,70 +658,8 @@ static const SourceOps read_ops = {
 
 // --- building -----------------------------------------------------------------------------------
 
-/* The ORDER BY keys of an aggregate; DISTINCT values that reach one that minds their order come
-   sorted by themselves, as PostgreSQL's do. */
-static uint32_t order_keys(Query *query, const Expr *expr, KeyColumn **out)
+static void init_items(Query *query, AggStage *self)
 {
-    bool sorts = expr->agg.distinct && expr->agg.order_count == 0 && expr->agg.info->ordered;
-    uint32_t count = sorts ? expr->args_count : expr->agg.order_count;
-    KeyColumn *keys = scope_new_array(query->scope, KeyColumn, count + 1);
-
-    for (uint32_t i = 0; i < count; i++) {
-        const SortKey *key = &expr->agg.order[i];
-        keys[i] = sorts ? (KeyColumn){.type = expr->args[i]->type}
-                        : (KeyColumn){.type = key->expr->type,
-                                      .descending = key->descending,
-                                      .nulls_first = key->nulls_first};
-    }
-    *out = keys;
-    return count;
-}
-
-/* A DISTINCT aggregate's ORDER BY keys are among its arguments: all, in order, if none is written.
- */
-static Status find_order_args(Query *query, const Expr *expr, uint32_t *out)
-{
-    for (uint32_t i = 0; i < expr->args_count && expr->agg.order_count == 0; i++)
-        out[i] = i;
-    for (uint32_t i = 0; i < expr->agg.order_count; i++) {
-        uint32_t at = 0;
-        while (at < expr->args_count && !expr_equal(expr->args[at], expr->agg.order[i].expr))
-            at++;
-        if (at == expr->args_count)
-            return error_raise(query->ctx, E_INVALID_COLUMN_REFERENCE,
-                               "in an aggregate with DISTINCT, ORDER BY expressions must appear in "
-                               "argument list");
-        out[i] = at;
-    }
-    return OK;
-}
-
-static Status init_deferred(Query *query, AggStage *self, AggItem *item)
-{
-    Status st = OK;
-    const Expr *expr = item->expr;
-    uint32_t columns = self->keys_count + expr->args_count;
-    SqlType *types = scope_new_array(query->scope, SqlType, columns + 1);
-    KeyColumn *keys;
-    uint32_t keys_count = order_keys(query, expr, &keys);
-
-    if (self->keys_count)
-        memcpy(types, self->key_types, self->keys_count * sizeof *types);
-    for (uint32_t i = 0; i < expr->args_count; i++)
-        types[self->keys_count + i] = expr->args[i]->type;
-    item->sort = (SorterSpec){
-        .types = types, .columns_count = columns, .keys = keys, .keys_count = keys_count};
-    item->order_args =
-        scope_new_array(query->scope, uint32_t, MAX(keys_count, expr->args_count) + 1);
-    if (expr->agg.distinct)
-        TRY(find_order_args(query, expr, item->order_args));
-done:
-    return st;
-}
-
-static Status init_items(Query *query, AggStage *self)
-{
-    Status st = OK;
     const ExprList *aggs = &self->plan->aggregate.aggs;
     uint32_t at = 0;
 
@@ -600,56 +674,100 @@ static Status init_items(Query *query, AggStage *self)
         item->arg_types = scope_new_array(query->scope, SqlType, expr->args_count + 1);
         for (uint32_t k = 0; k < expr->args_count; k++)
             item->arg_types[k] = expr->args[k]->type;
-        item->deferred = expr->agg.distinct || expr->agg.order_count > 0;
+        item->late = !item->info->ordered_set &&
+                     (expr->agg.order_count > 0 || (expr->agg.distinct && item->info->ordered));
+        item->deferred = expr->agg.distinct || item->late;
         if (query_has_fast_paths(query) && agg_share_state(self, i))
             continue;
         item->state_at = at;
         at += (uint32_t)align_up(item->info->state_bytes(item->arg_types), 16);
         self->has_deferred |= item->deferred;
-        if (item->deferred)
-            TRY(init_deferred(query, self, item));
-        item->late = item->sort.keys_count > 0;
+        self->has_ordered_set |= item->info->ordered_set;
         self->has_late |= item->late;
-        self->groups_deferred |= item->deferred && !item->late && expr->agg.filter == NULL;
+        self->groups_deferred |= item->deferred && expr->agg.filter == NULL;
     }
     for (uint32_t i = 0; i < self->items_count; i++)
-        self->groups_deferred &= self->items[i].deferred;
+        self->groups_deferred &= self->items[i].deferred && !self->items[i].late;
     self->states_bytes = at;
-done:
-    return st;
 }
 
 bool agg_order_matters(const AggStage *self)
 {
     for (uint32_t i = 0; i < self->items_count; i++) {
-        if (self->items[i].info->ordered)
+        if (self->items[i].info->ordered && !self->items[i].info->ordered_set)
             return true;
     }
     return false;
 }
 
-/* Input rows must be able to come again, to any of the groups' tables. */
-static void init_spilling(Query *query, AggStage *self)
+/* The child's columns that aggregates read. */
+typedef struct UsedColumns {
+    bool *is_used;
+    bool are_all_used;
+} UsedColumns;
+
+static bool mark_column(void *arg, Expr *expr)
 {
-    const Plan *child = self->plan->children[0];
+    UsedColumns *used = arg;
 
-    uint32_t columns = child->columns_count;
-
-    self->can_spill =
-        spill_is_possible(query) && !self->plain && !self->has_deferred && !agg_order_matters(self);
-    if (!self->can_spill)
-        return;
-    SqlType *types = scope_new_array(query->scope, SqlType, columns + 1);
-    for (uint32_t i = 0; i < columns; i++)
-        types[i] = child->columns[i].type;
-    if (self->plan->aggregate.sets_count)
-        types[columns++] = sql_type(OID_INT4);
-    tuple_layout_init(&self->input_layout, query->scope, types, columns, 0, 0);
+    used->are_all_used |= expr->kind == EXPR_SUBQUERY; /* it may refer to any */
+    if (expr->kind == EXPR_COLUMN && expr->column.slot >= 0)
+        used->is_used[expr->column.slot] = true;
+    return true;
 }
 
-Status agg_stage_init(Query *query, const Plan *plan, AggStage *self)
+static void init_shape(Query *query, AggStage *self)
 {
-    Status st = OK;
+    const Plan *child = self->plan->children[0];
+    uint32_t keys = self->keys_count;
+    UsedColumns used = {.is_used = scope_new_array(query->scope, bool, child->columns_count + 1)};
+    SqlType *types = scope_new_array(query->scope, SqlType, keys + child->columns_count);
+
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        if (!takes_rows_first(self, &self->items[i]))
+            expr_walk((Expr *)self->items[i].expr, mark_column, &used);
+    }
+    memcpy(types, self->key_types, keys * sizeof *types);
+    self->diverted_slots = scope_new_array(query->scope, uint32_t, child->columns_count + 1);
+    for (uint32_t i = 0; i < child->columns_count; i++) {
+        if (!used.is_used[i] && !used.are_all_used)
+            continue;
+        types[keys + self->diverted_count] = child->columns[i].type;
+        self->diverted_slots[self->diverted_count++] = i;
+    }
+    self->shape = row_shape_new(query->scope, types, keys + self->diverted_count, keys,
+                                self->diverts_all && query->workers_max > 1);
+}
+
+/* With fewer rows, one thread aggregates them in their order without partitioning them first. */
+#define DIVERTED_ROWS_MIN 10000
+
+/* Decides how the rows reach the aggregates whose input order matters. */
+static void choose_method(Query *query, AggStage *self)
+{
+    bool is_ordered = self->has_late || agg_order_matters(self);
+    bool has_effects = false, needs_arrival = false;
+
+    for (uint32_t i = 0; i < self->items_count && is_ordered; i++) {
+        const AggItem *item = &self->items[i];
+        has_effects |= item->info->is_routine || expr_is_volatile(item->expr);
+        needs_arrival |= item->info->ordered && !item->info->ordered_set && !item->late;
+    }
+    if (self->plain) {
+        self->is_serial = has_effects || needs_arrival;
+        return;
+    }
+    bool is_small =
+        query->workers_max == 1 && self->plan->children[0]->rows_estimate < DIVERTED_ROWS_MIN;
+    self->is_serial = is_ordered && (has_effects || is_small);
+    self->diverts_all = is_ordered && !self->is_serial;
+    self->groups_deferred &= !self->diverts_all;
+    if (!self->is_serial)
+        init_shape(query, self);
+}
+
+void agg_stage_init(Query *query, const Plan *plan, AggStage *self)
+{
     const AggregatePlan *agg = &plan->aggregate;
 
     self->plan = plan;
@@ -660,12 +778,10 @@ Status agg_stage_init(Query *query, const Plan *plan, AggStage *self)
         self->key_types[i] = agg->groups.data[i]->type;
     if (agg->sets_count)
         self->key_types[agg->groups.count] = sql_type(OID_INT4);
-    TRY(init_items(query, self));
+    init_items(query, self);
     self->widest_set = self->has_deferred || agg_order_matters(self) || !query_has_fast_paths(query)
                            ? agg->sets_count
                            : agg_widest_set(agg);
-done:
-    return st;
 }
 
 /* True if all that is asked of the rows is min(column) and max(column). */
@@ -692,18 +808,19 @@ Status build_aggregate(Query *query, const Plan *plan, Stage *to)
         TRY(agg_build_clustered(query, plan, to, &built));
     if (built)
         goto done;
-    TRY(agg_stage_init(query, plan, self));
+    agg_stage_init(query, plan, self);
     self->source.ops = &read_ops;
-    self->source.cheap = true;
     self->source.single_batch = self->plain;
     self->to = to;
-    init_spilling(query, self);
-    Stage *entry = stage_init(query, &self->stage, &agg_ops, NULL, agg_order_matters(self));
+    choose_method(query, self);
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        if (self->items[i].deferred)
+            TRY(agg_deferred_init(query, self, &self->items[i]));
+    }
+    Stage *entry = stage_init(query, &self->stage, &agg_ops, NULL, self->is_serial);
     entry->extremes = query_has_fast_paths(query) && wants_extremes(self);
     TRY(build_plan(query, plan->children[0], entry));
     query_add_step(query, agg_complete, self);
-    if (self->can_spill)
-        query_add_step(query, agg_replay, self);
     pipeline_add(query, &self->source, to);
 done:
     return st;

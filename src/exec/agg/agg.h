@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the files of aggregation share: the compiled list of aggregates, the stage, its states.
-// Workers aggregate into tables of their own; agg_merge.c makes one of them. Aggregates with
-// DISTINCT or ORDER BY only collect their input at first (agg_deferred.c): deferred ones. Where its
-// order matters they get it only when the groups are merged: late ones.
+// Workers pre-aggregate into tables of their own and divert the rows of further groups to
+// partitions (local_groups.h). The source merges and completes them a morsel at a time
+// (agg_merge.c). Where the order of a group's rows matters, all rows are diverted, so that one
+// worker sees the whole group. Aggregates with DISTINCT or ORDER BY only collect their input at
+// first (agg_deferred.c): deferred ones. Those whose input is sorted are late ones.
 #ifndef DBASPOT_EXEC_AGG_AGG_H
 #define DBASPOT_EXEC_AGG_AGG_H
 
 #include "exec/agg/agg_few.h"
-#include "exec/agg/agg_files.h"
-#include "exec/agg/agg_table.h"
+#include "exec/agg/agg_parts.h"
 #include "exec/eval/eval.h"
 #include "exec/sorter.h"
 #include "exec/spill.h"
 
-/* Tables with no more tuples in all are merged by the calling thread. */
-#define AGG_SERIAL_ROWS_MAX 20000
+#define AGG_ARGS_MAX 16
 
 /* One aggregate call, shared. */
 typedef struct AggItem {
@@ -27,8 +27,13 @@ typedef struct AggItem {
     bool late;         /* deferred, and ordered */
     bool follows;      /* an earlier item fills the state … */
     int64_t shift;     /* … with values that are smaller by this */
-    SorterSpec sort;   /* of a deferred one: columns are keys, arguments; keys_count 0: unordered */
-    uint32_t *order_args; /* DISTINCT: the argument each ORDER BY key is */
+    /* Of a late one. The columns are the address of the state, unless the stage is plain, and the
+       arguments. If several workers sort, the last key is the position of the row's morsel. */
+    SorterSpec sort;
+    SqlType *distinct_types;        /* DISTINCT: of the keys and the arguments */
+    const RowShape *distinct_shape; /* DISTINCT: these, partitioned by all of them … */
+    const RowShape *grouped_shape;  /* … and by the keys alone */
+    uint32_t *order_args;           /* DISTINCT: the argument each ORDER BY key is */
 } AggItem;
 
 typedef struct AggStage {
@@ -45,39 +50,42 @@ typedef struct AggStage {
     bool has_deferred, has_late;
     bool groups_deferred; /* each row's group comes with the rows that a deferred item keeps */
     bool has_sorted_keys; /* for agg_table_find_sorted */
+    bool has_ordered_set; /* its states grow with each row */
+    bool diverts_all;     /* no row is aggregated before it is partitioned */
+    bool is_serial;       /* only the calling thread gets rows */
+    /* Diverted rows are the keys, then the child's columns that the aggregates read. */
+    const RowShape *shape; /* NULL: none are diverted */
+    uint32_t *diverted_slots;
+    uint32_t diverted_count;
     /* The result: */
-    uint32_t tables_count;
-    AggTable **tables;
+    AggParts parts;
     Tuple one; /* plain */
-    /* Spilling: a full table takes no new groups; rows of others go to files. */
-    bool can_spill, spilled;
-    TupleLayout input_layout; /* the child's columns; the grouping set that the row is for */
     Stage *to;
-    Pipeline replay;
 } AggStage;
 
 /* Of one worker. */
 typedef struct AggState {
     Worker *worker;
+    Scope *scope; /* of the groups, and of what the items collect */
     Eval **groups;
     Eval ***args;
-    Eval **filters;            /* by item, NULL: none */
-    struct AggWhen **whens;    /* by item, NULL: it is no conditional sum */
-    Eval ***orders;            /* by item: ORDER BY keys */
-    AggCall *calls;            /* by item */
-    AggTable *table;           /* NULL: plain */
-    Tuple one;                 /* plain */
-    AggGroups *few;            /* of a batch, if they are */
-    Tuple *tuples;             /* of a batch, if not */
-    void **states;             /* of a batch */
-    Batch keys;                /* of a batch */
-    bool full;                 /* takes no new groups */
-    bool sets_derived;         /* from the widest grouping set; from then on all are pushed */
-    uint32_t set;              /* that is being pushed */
-    SpillSet spilled;          /* input rows of other groups */
-    AggTable **distinct;       /* by item: the keys and arguments seen */
-    AggFiles **distinct_files; /* by item: those seen before; NULL: none */
-    Sorter **ordered;          /* by item */
+    Eval **filters;         /* by item, NULL: none */
+    struct AggWhen **whens; /* by item, NULL: it is no conditional sum */
+    Eval ***orders;         /* by item: ORDER BY keys */
+    AggCall *calls;         /* by item */
+    AggTable *table;        /* NULL: plain */
+    LocalGroups local;      /* of that table */
+    Tuple one;              /* plain */
+    AggGroups *few;         /* of a batch, if they are */
+    Tuple *tuples;          /* of a batch, if not */
+    void **states;          /* of a batch */
+    Batch keys;             /* of a batch */
+    bool is_final;          /* takes the diverted rows of a morsel */
+    Vector *input;          /* of a final one: the child's columns */
+    bool sets_derived;      /* from the widest grouping set; from then on all are pushed */
+    LocalGroups *distinct;  /* by item: the keys and arguments seen */
+    RowParts **grouped;     /* by item: distinct arguments that the closed table did not take */
+    Sorter **ordered;       /* by item */
 } AggState;
 
 /* agg_sets.c: the keys of a grouping set, of all group columns. */
@@ -89,7 +97,7 @@ Status agg_derive_sets(Query *query, AggStage *self);
 /* The same for one worker whose memory is full, while it still gets rows. */
 Status agg_derive_early(AggState *state, AggStage *self);
 /* What the plan says of keys and items. */
-Status agg_stage_init(Query *query, const Plan *plan, AggStage *self);
+void agg_stage_init(Query *query, const Plan *plan, AggStage *self);
 bool agg_order_matters(const AggStage *self);
 /* agg_clustered.c: builds the node if its rows come group by group. */
 Status agg_build_clustered(Query *query, const Plan *plan, Stage *to, bool *built);
@@ -102,13 +110,12 @@ Status agg_when_compile(Worker *worker, const AggItem *item, const Visible *visi
 Status agg_when_push(AggState *state, const AggStage *self, uint32_t at, const Batch *in);
 Status agg_state_new(Worker *worker, AggStage *self, AggState **out);
 Status agg_push_batch(AggState *state, AggStage *self, const Batch *in);
-/* Rows that were spilled: the last column is their grouping set, if there are such sets. */
-Status agg_push_spilled(AggState *state, AggStage *self, const Batch *in);
-/* agg_spill.c: the rows whose group the full table has, as *kept, their tuples in state->tuples;
-   the others go to files. */
-Status agg_spill_rows(AggState *state, AggStage *self, const Batch *in, Batch *kept);
-/* The step that aggregates what went to files, and pushes on those groups. */
-Status agg_replay(Query *query, void *arg);
+/* A state for diverted rows. agg_state_begin gives it the table of each morsel. */
+Status agg_final_state_new(Worker *worker, AggStage *self, AggState **out);
+void agg_state_begin(AggState *state, const AggStage *self, Scope *scope, AggTable *table);
+Status agg_push_diverted(AggState *state, AggStage *self, const Batch *rows);
+/* Gives an item rows of keys and arguments that are known to be distinct. */
+Status agg_push_distinct(AggState *state, AggStage *self, uint32_t at, const Batch *rows);
 /* Results of groups, a batch at a time: for the source, and for what was spilled. */
 typedef struct GroupReader GroupReader;
 GroupReader *group_reader_new(Worker *worker, AggStage *self);
@@ -118,23 +125,27 @@ Status group_reader_batch(GroupReader *reader, const AggTable *table, Tuple *tup
 Status agg_combine(Worker *worker, const AggStage *self, AggCall *calls, Tuple *const pair[2],
                    uint32_t rows);
 AggCall *agg_calls_new(Worker *worker, const AggStage *self);
-/* The step that makes one result of the workers' tables. */
+/* agg_merge.c: the step that prepares the workers' states for reading. */
 Status agg_complete(Query *query, void *arg);
-/* Gives a deferred item that is not late the input of all workers: to their states, in parallel. */
-Status agg_distinct_complete(Query *query, AggStage *self, uint32_t at);
-/* Gives the late items their input. REQUIRES: the result is one table. */
-Status agg_late_complete(Query *query, AggStage *self, AggState *const *states, uint32_t count);
-/* Collects a batch for item `at`; keys are set. */
-Status agg_deferred_add(AggState *state, const AggStage *self, uint32_t at, const Batch *in,
+/* What one worker needs to complete morsels of groups. */
+typedef struct AggMerger AggMerger;
+AggMerger *agg_merger_new(Worker *worker, AggStage *self);
+/* The morsel's groups with all of their input. They live until the next call. */
+Status agg_merger_run(AggMerger *merger, uint32_t morsel, const AggTable **out);
+
+/* agg_deferred.c: describes what a deferred item collects. */
+Status agg_deferred_init(Query *query, const AggStage *self, AggItem *item);
+/* Makes the state's empty collection for item `at`. */
+void agg_deferred_begin(AggState *state, const AggStage *self, uint32_t at);
+/* Collects a batch for a DISTINCT item; state->keys are set. */
+Status agg_distinct_add(AggState *state, const AggStage *self, uint32_t at,
                         const Vector *const *args);
-/* distinct_spill.c: the keys and arguments seen go to files when there are too many. */
-Status agg_distinct_limit(AggState *state, const AggStage *self, uint32_t at);
-Status agg_distinct_spill(AggState *state, const AggStage *self, uint32_t at);
-/* If one worker's are in files, all are then: by worker (NULL: it has none). Else *out is NULL. */
-Status agg_distinct_gather(Query *query, AggStage *self, uint32_t at, AggFiles ***out);
-/* One of SPILL_PARTITIONS, by one worker, into an empty table. */
-Status agg_distinct_load(Worker *worker, AggFiles *const *files, uint32_t partition,
-                         AggTable *into);
+/* Collects a batch for a late item; state->states are set. `in` is NULL with DISTINCT. */
+Status agg_ordered_add(AggState *state, const AggStage *self, uint32_t at, const Batch *in,
+                       const Vector *const *args);
+/* Gives the deferred items their input: that of one state, in its thread, or, if `alone` is NULL,
+   that of all workers, in parallel. */
+Status agg_deferred_complete(Worker *worker, AggStage *self, AggState *alone);
 /* rows of `args` into states[]. */
 Status agg_update(AggState *state, const AggStage *self, uint32_t at, const Vector *const *args,
                   uint32_t rows);

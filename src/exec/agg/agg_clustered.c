@@ -185,7 +185,7 @@ Status agg_build_clustered(Query *query, const Plan *plan, Stage *to, bool *buil
     if (sorted == 0)
         goto done;
     self = scope_new(query->scope, ClusteredStage);
-    TRY(agg_stage_init(query, plan, &self->agg));
+    agg_stage_init(query, plan, &self->agg);
     if (self->agg.has_deferred || agg_order_matters(&self->agg))
         goto done;
     self->sorted = slots;

@@ -1,343 +1,427 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DISTINCT and ORDER BY inside aggregate calls. Input is collected with its group's keys: distinct
-// rows in a table, ordered ones in a sorter. Distinct rows are then merged and given to the
-// aggregate like any other input, each part of them by one worker. What must come in order waits
-// until the groups are merged.
+// DISTINCT and ORDER BY inside aggregate calls. Distinct arguments are grouped, with their group's
+// keys, like the rows of SELECT DISTINCT. Each morsel of them then goes to the aggregate in the
+// worker that has completed it. Ordered arguments are sorted with the address of their state, and
+// are given to it in that order. With GROUP BY, one thread has all the rows of a group by then.
 #include "exec/agg/agg.h"
-#include "exec/agg/agg_parts.h"
 
-#include "base/array.h"
+#include "base/scratch.h"
 
-static Status limit_sorter(Worker *worker, Sorter *sorter)
+#define ORDER_KEYS_MAX 16
+
+// --- describing ---------------------------------------------------------------------------------
+
+/* The ORDER BY keys of an aggregate; DISTINCT values that reach one that minds their order come
+   sorted by themselves, as PostgreSQL's do. */
+static uint32_t order_keys(Query *query, const Expr *expr, KeyColumn **out)
 {
-    if (!spill_is_possible(worker->query) || sorter_bytes(sorter) <= spill_threshold(worker->query))
-        return OK;
-    return sorter_spill(worker, sorter);
+    bool sorts = expr->agg.distinct && expr->agg.order_count == 0 && expr->agg.info->ordered;
+    uint32_t count = sorts ? expr->args_count : expr->agg.order_count;
+    KeyColumn *keys = scope_new_array(query->scope, KeyColumn, count + 2);
+
+    for (uint32_t i = 0; i < count; i++) {
+        const SortKey *key = &expr->agg.order[i];
+        keys[i] = sorts ? (KeyColumn){.type = expr->args[i]->type}
+                        : (KeyColumn){.type = key->expr->type,
+                                      .descending = key->descending,
+                                      .nulls_first = key->nulls_first};
+    }
+    *out = keys;
+    return count;
 }
 
-Status agg_deferred_add(AggState *state, const AggStage *self, uint32_t at, const Batch *in,
+/* A DISTINCT aggregate's ORDER BY keys are among its arguments: all, in order, if none is written.
+ */
+static Status find_order_args(Query *query, const Expr *expr, uint32_t *out)
+{
+    for (uint32_t i = 0; i < expr->args_count && expr->agg.order_count == 0; i++)
+        out[i] = i;
+    for (uint32_t i = 0; i < expr->agg.order_count; i++) {
+        uint32_t at = 0;
+        while (at < expr->args_count && !expr_equal(expr->args[at], expr->agg.order[i].expr))
+            at++;
+        if (at == expr->args_count)
+            return error_raise(query->ctx, E_INVALID_COLUMN_REFERENCE,
+                               "in an aggregate with DISTINCT, ORDER BY expressions must appear in "
+                               "argument list");
+        out[i] = at;
+    }
+    return OK;
+}
+
+/* Rows with equal keys stay in the order in which one thread would have seen them. */
+static bool sorts_by_position(const Query *query, const AggStage *self)
+{
+    return self->plain && !self->is_serial && query->workers_max > 1;
+}
+
+static Status init_sort(Query *query, const AggStage *self, AggItem *item)
+{
+    const Expr *expr = item->expr;
+    SqlType *types = scope_new_array(query->scope, SqlType, expr->args_count + 1);
+    KeyColumn *keys;
+    uint32_t keys_count = order_keys(query, expr, &keys), columns = 0;
+
+    if (keys_count > ORDER_KEYS_MAX)
+        return error_raise(query->ctx, E_PROGRAM_LIMIT_EXCEEDED,
+                           "an aggregate cannot be ordered by more than %d expressions",
+                           ORDER_KEYS_MAX);
+    if (!self->plain)
+        types[columns++] = sql_type(OID_INT8);
+    for (uint32_t i = 0; i < expr->args_count; i++)
+        types[columns++] = expr->args[i]->type;
+    if (sorts_by_position(query, self))
+        keys[keys_count++] = (KeyColumn){.type = sql_type(OID_INT4)};
+    item->sort = (SorterSpec){
+        .types = types, .columns_count = columns, .keys = keys, .keys_count = keys_count};
+    if (!expr->agg.distinct)
+        return OK;
+    item->order_args = scope_new_array(query->scope, uint32_t, keys_count + expr->args_count);
+    return find_order_args(query, expr, item->order_args);
+}
+
+Status agg_deferred_init(Query *query, const AggStage *self, AggItem *item)
+{
+    const Expr *expr = item->expr;
+    uint32_t keys = self->keys_count, columns = keys + expr->args_count;
+
+    if (expr->agg.distinct) {
+        SqlType *types = item->distinct_types = scope_new_array(query->scope, SqlType, columns + 1);
+        for (uint32_t i = 0; i < columns; i++)
+            types[i] = i < keys ? self->key_types[i] : expr->args[i - keys]->type;
+        item->distinct_shape = row_shape_new(query->scope, types, columns, columns, false);
+        item->grouped_shape = row_shape_new(query->scope, types, columns, keys, false);
+    }
+    return item->late ? init_sort(query, self, item) : OK;
+}
+
+// --- collecting ---------------------------------------------------------------------------------
+
+void agg_deferred_begin(AggState *state, const AggStage *self, uint32_t at)
+{
+    const AggItem *item = &self->items[at];
+
+    if (item->late)
+        state->ordered[at] = sorter_new(state->scope, &item->sort);
+    if (!item->expr->agg.distinct)
+        return;
+    AggTable *table = agg_table_new(scope_open(state->scope, "distinct"), item->distinct_types,
+                                    item->distinct_shape->keys_count, 0);
+    table->separates_parts = state->worker->query->workers_max > 1 && !state->is_final;
+    state->distinct[at] = (LocalGroups){.table = table, .shape = item->distinct_shape};
+}
+
+Status agg_distinct_add(AggState *state, const AggStage *self, uint32_t at,
                         const Vector *const *args)
+{
+    Worker *worker = state->worker;
+    LocalGroups *seen = &state->distinct[at];
+    uint32_t keys = self->keys_count, columns = seen->shape->keys_count;
+    Batch rows = {state->keys.rows_count, columns,
+                  scope_new_array(worker->batch, Vector, columns + 1)};
+    Tuple tuples[BATCH_ROWS_MAX];
+    KeptRows kept;
+
+    kept.tuples = tuples;
+    for (uint32_t i = 0; i < columns; i++)
+        rows.columns[i] = i < keys ? state->keys.columns[i] : *args[i - keys];
+    return local_groups_take(worker, seen, &rows, &kept);
+}
+
+Status agg_ordered_add(AggState *state, const AggStage *self, uint32_t at, const Batch *in,
+                       const Vector *const *args)
 {
     Status st = OK;
     Worker *worker = state->worker;
     const AggItem *item = &self->items[at];
-    uint32_t columns = item->sort.columns_count;
-    Batch rows = {in->rows_count, columns, scope_new_array(worker->batch, Vector, columns + 1)};
-    const Vector *keys[16];
+    Sorter *sorter = state->ordered[at];
+    Vector columns[AGG_ARGS_MAX + 1], position;
+    Batch rows = {in ? in->rows_count : state->keys.rows_count, 0, columns};
+    const Vector *keys[ORDER_KEYS_MAX + 1];
+    uint32_t keys_count = item->sort.keys_count;
 
-    for (uint32_t i = 0; i < self->keys_count; i++)
-        rows.columns[i] = state->keys.columns[i];
+    static_assert(sizeof(void *) == sizeof(int64_t), "an address is kept as a bigint");
+    if (!self->plain)
+        columns[rows.columns_count++] =
+            (Vector){.type = sql_type(OID_INT8), .phys = PHYS_INT64, .values = state->states};
     for (uint32_t i = 0; i < item->expr->args_count; i++)
-        rows.columns[self->keys_count + i] = *args[i];
-    if (state->distinct[at]) {
-        TRY(agg_table_add(worker->ctx, state->distinct[at], &rows));
-        TRY(agg_distinct_limit(state, self, at));
-        goto done;
+        columns[rows.columns_count++] = *args[i];
+    if (sorts_by_position(worker->query, self)) {
+        vector_init_const(&position, worker->batch, sql_type(OID_INT4), &worker->position);
+        keys[--keys_count] = &position;
     }
-    if (item->sort.keys_count > ARRAY_COUNT(keys))
-        FAIL(worker->ctx, E_PROGRAM_LIMIT_EXCEEDED,
-             "an aggregate cannot be ordered by more than %zu expressions", ARRAY_COUNT(keys));
-    for (uint32_t i = 0; i < item->sort.keys_count; i++)
-        TRY(eval_run(worker, state->orders[at][i], in, &keys[i]));
-    TRY(sorter_add(worker->ctx, state->ordered[at], &rows, keys));
-    TRY(limit_sorter(worker, state->ordered[at]));
-done:
-    return st;
-}
-
-// --- giving the input ---------------------------------------------------------------------------
-
-/* Tuples of an item's input on their way to the aggregate. */
-typedef struct Feed {
-    Worker *worker;
-    AggStage *self;
-    AggCall *call;
-    uint32_t at;
-    AggTable *into; /* the groups; NULL: plain */
-    Tuple one;
-    const TupleLayout *layout;
-    Tuple tuples[BATCH_ROWS_MAX];
-    uint32_t count;
-    Vector *columns;
-    VectorBuffer *buffers;
-    Tuple groups[BATCH_ROWS_MAX];
-    void *states[BATCH_ROWS_MAX];
-} Feed;
-
-static Feed *feed_new(Worker *worker, AggStage *self, uint32_t at, const AggState *state)
-{
-    Feed *feed = scope_new(worker->scope, Feed);
-    uint32_t columns = self->items[at].sort.columns_count;
-
-    feed->worker = worker;
-    feed->self = self;
-    feed->at = at;
-    feed->call = &state->calls[at];
-    feed->into = state->table;
-    feed->one = state->one;
-    feed->columns = scope_new_array(worker->scope, Vector, columns + 1);
-    feed->buffers = vector_buffers_new(worker->scope, columns);
-    return feed;
-}
-
-static Status feed_flush(Feed *feed)
-{
-    Status st = OK;
-    AggStage *self = feed->self;
-    const AggItem *item = &self->items[feed->at];
-    const Vector *args[16];
-    uint32_t rows = feed->count;
-
-    feed->count = 0;
-    if (rows == 0)
-        goto done;
-    for (uint32_t i = 0; i < item->sort.columns_count; i++)
-        tuple_gather(feed->layout, i, feed->tuples, rows, &feed->buffers[i], &feed->columns[i]);
-    for (uint32_t i = 0; i < item->expr->args_count; i++)
-        args[i] = &feed->columns[self->keys_count + i];
-    feed->call->ctx = feed->worker->ctx;
-    TRY(ctx_check_cancel(feed->worker->ctx));
-    if (self->plain && item->info->update_one) {
-        TRY(item->info->update_one(feed->call, args, rows,
-                                   agg_item_state(self, feed->at, feed->one)));
-        goto done;
+    for (uint32_t i = 0; i < keys_count; i++) {
+        if (in)
+            TRY(eval_run(worker, state->orders[at][i], in, &keys[i]));
+        else
+            keys[i] = args[item->order_args[i]];
     }
-    if (!self->plain) {
-        Batch keys = {rows, self->keys_count, feed->columns};
-        TRY(agg_table_find(feed->worker->ctx, feed->into, &keys, NULL, feed->groups));
-    }
-    for (uint32_t i = 0; i < rows; i++) {
-        Tuple states = self->plain ? feed->one : agg_tuple_states(feed->into, feed->groups[i]);
-        feed->states[i] = agg_item_state(self, feed->at, states);
-    }
-    TRY(item->info->update(feed->call, args, rows, feed->states));
-done:
-    return st;
-}
-
-static Status feed_table(Feed *feed, const AggTable *table)
-{
-    Status st = OK;
-    AggScan scan = agg_scan(table);
-
-    feed->layout = &table->layout;
-    while ((feed->count = agg_scan_next(&scan, feed->tuples, BATCH_ROWS_MAX)) > 0)
-        TRY(feed_flush(feed));
-done:
-    return st;
-}
-
-static Status feed_entries(Feed *feed, const TupleLayout *layout, const SortEntry *entries,
-                           uint64_t count)
-{
-    Status st = OK;
-
-    feed->layout = layout;
-    for (uint64_t i = 0; i < count; i++) {
-        feed->tuples[feed->count++] = entries[i].tuple;
-        if (feed->count == BATCH_ROWS_MAX || i + 1 == count)
-            TRY(feed_flush(feed));
-    }
+    TRY(sorter_add(worker->ctx, sorter, &rows, keys));
+    if (spill_is_possible(worker->query) && sorter_bytes(sorter) > spill_threshold(worker->query))
+        TRY(sorter_spill(worker, sorter));
 done:
     return st;
 }
 
 // --- distinct rows ------------------------------------------------------------------------------
 
-typedef struct DistinctMerge {
+/* The states whose input for one item is being completed. */
+typedef struct Completion {
     AggStage *self;
     uint32_t at;
+    AggState *states[QUERY_WORKERS_MAX];
+    uint32_t count;
     AggParts parts;
-    uint32_t parts_count;
-    AggFiles **files; /* where the parts lie; NULL: in memory */
     _Atomic uint32_t next;
-} DistinctMerge;
+} Completion;
 
-/* Each part of the rows into the groups of the worker that takes it. */
-static Status feed_parts(Worker *worker, void *arg)
+static Status push_table(AggState *state, const Completion *work, const AggTable *table,
+                         Scope *scope)
 {
     Status st = OK;
-    DistinctMerge *merge = arg;
-    AggStage *self = merge->self;
-    const SorterSpec *rows = &self->items[merge->at].sort;
-    SameKeys same = {0};
-    Scope *scope = scope_open(worker->scope, "distinct");
-    uint32_t part;
+    uint32_t columns = table->layout.fields_count;
+    Batch rows = {0, columns, scope_new_array(scope, Vector, columns + 1)};
+    VectorBuffer *buffers = vector_buffers_new(scope, columns);
+    AggScan scan = agg_scan(table);
+    Tuple tuples[BATCH_ROWS_MAX];
 
-    if (stage_state(&self->stage, worker->id) == NULL)
-        TRY(stage_open(worker, &self->stage));
-    Feed *feed = feed_new(worker, self, merge->at, stage_state(&self->stage, worker->id));
-    while ((part = atomic_fetch_add(&merge->next, 1)) < merge->parts_count) {
-        AggTable *all = agg_table_new(scope, rows->types, rows->columns_count, 0);
-        if (merge->files)
-            TRY(agg_distinct_load(worker, merge->files, part, all));
-        else
-            TRY(agg_parts_merge(worker->ctx, &merge->parts, part, all, &same));
-        TRY(feed_table(feed, all));
-        scope_reset(scope);
+    while ((rows.rows_count = agg_scan_next(&scan, tuples, BATCH_ROWS_MAX)) > 0) {
+        for (uint32_t i = 0; i < columns; i++)
+            tuple_gather(&table->layout, i, tuples, rows.rows_count, &buffers[i], &rows.columns[i]);
+        TRY(ctx_check_cancel(state->worker->ctx));
+        TRY(agg_push_distinct(state, work->self, work->at, &rows));
+        scope_reset(state->worker->batch);
+    }
+done:
+    return st;
+}
+
+/* Removes the duplicates of the morsels that are left, and gives their rows to the state. */
+static Status push_morsels(AggState *state, Completion *work)
+{
+    Status st = OK;
+    Ctx *ctx = state->worker->ctx;
+    const AggParts *parts = &work->parts;
+    Scope *scope = scope_open(state->scope, "distinct");
+    MorselTable seen = {.scope = scope_open(scope, "morsel")};
+    PartsReader *reader = parts_reader_new(scope, work->self->items[work->at].distinct_shape);
+    uint32_t morsel;
+    Batch rows;
+
+    for (uint32_t i = 0; i < parts->rows.count; i++)
+        parts_reader_add(reader, parts->rows.data[i]);
+    while ((morsel = atomic_fetch_add(&work->next, 1)) < parts->morsels &&
+           !query_stops(state->worker->query)) {
+        TRY(agg_parts_merge(ctx, parts, morsel, &(SameKeys){0}, &seen));
+        parts_reader_seek(reader, agg_parts_range(parts, morsel));
+        do {
+            TRY(parts_reader_next(ctx, reader, &rows));
+            if (rows.rows_count)
+                TRY(agg_table_add(ctx, seen.table, &rows));
+        } while (rows.rows_count);
+        TRY(push_table(state, work, seen.table, seen.scope));
     }
 done:
     scope_close(scope);
     return st;
 }
 
-Status agg_distinct_complete(Query *query, AggStage *self, uint32_t at)
+static Status push_morsels_in_worker(Worker *worker, void *arg)
 {
     Status st = OK;
-    DistinctMerge merge = {.self = self, .at = at, .parts_count = AGG_PARTS};
-    AggTable *tables[QUERY_WORKERS_MAX];
-    uint32_t count = 0;
-    uint64_t rows = 0;
-    SameKeys same = {0};
+    Completion *work = arg;
+    Stage *stage = &work->self->stage;
 
-    TRY(agg_distinct_gather(query, self, at, &merge.files));
-    if (merge.files) {
-        merge.parts_count = SPILL_PARTITIONS;
-        TRY(query_parallel(query, query->workers_max, feed_parts, &merge));
-        goto done;
-    }
-    for (uint32_t i = 0; i < query->workers_max; i++) {
-        const AggState *state = stage_state(&self->stage, i);
-        if (state == NULL)
-            continue;
-        tables[count++] = state->distinct[at];
-        rows += agg_table_count(state->distinct[at]);
-    }
-    if (query->workers_max > 1 && rows > AGG_SERIAL_ROWS_MAX) {
-        for (uint32_t i = 0; i < count; i++)
-            agg_table_seal(tables[i]);
-        TRY(agg_parts_split(query, tables, count, &merge.parts));
-        TRY(query_parallel(query, query->workers_max, feed_parts, &merge));
-        goto done;
-    }
-    for (uint32_t i = 1; i < count; i++)
-        TRY(agg_merge_table(query->ctx, tables[0], tables[i], &same));
-    TRY(feed_table(feed_new(query->caller, self, at, stage_state(&self->stage, 0)), tables[0]));
+    if (stage_state(stage, worker->id) == NULL)
+        TRY(stage_open(worker, stage));
+    TRY(push_morsels(stage_state(stage, worker->id), work));
+done:
+    return st;
+}
+
+static Status complete_distinct(Worker *worker, Completion *work, bool is_shared)
+{
+    Status st = OK;
+    AggState *first = work->states[0];
+    AggParts *parts = &work->parts;
+
+    parts->scope = first->distinct[work->at].table->tuples.scope;
+    parts->key_types = work->self->items[work->at].distinct_types;
+    for (uint32_t i = 0; i < work->count; i++)
+        agg_parts_add(parts, &work->states[i]->distinct[work->at]);
+    if (is_shared && work->count == 1)
+        parts->more_work = agg_table_count(first->distinct[work->at].table);
+    TRY(agg_parts_prepare(worker, parts, &(SameKeys){0}));
+    if (parts->whole)
+        TRY(push_table(first, work, parts->whole, parts->scope));
+    else if (is_shared)
+        TRY(query_parallel(worker->query, parts->morsels, push_morsels_in_worker, work));
+    else
+        TRY(push_morsels(first, work));
+    for (uint32_t i = 0; i < work->count; i++)
+        scope_close(work->states[i]->distinct[work->at].table->tuples.scope);
 done:
     return st;
 }
 
 // --- rows in order ------------------------------------------------------------------------------
 
-/* The rows of files in order. */
+/* Sorted tuples on their way to the aggregate. */
+typedef struct Feed {
+    AggState *state;
+    const AggStage *self;
+    uint32_t at;
+    Scope *scope;
+    const TupleLayout *layout;
+    VectorBuffer *buffers;
+    Tuple tuples[BATCH_ROWS_MAX];
+} Feed;
+
+static Status feed_tuples(Feed *feed, uint32_t rows)
+{
+    Status st = OK;
+    AggState *state = feed->state;
+    const AggStage *self = feed->self;
+    const AggInfo *info = self->items[feed->at].info;
+    Vector columns[AGG_ARGS_MAX + 1];
+    const Vector *args[AGG_ARGS_MAX];
+    void *states[BATCH_ROWS_MAX];
+    uint32_t first = self->plain ? 0 : 1;
+
+    TRY(ctx_check_cancel(state->worker->ctx));
+    for (uint32_t i = first; i < feed->layout->fields_count; i++) {
+        tuple_gather(feed->layout, i, feed->tuples, rows, &feed->buffers[i], &columns[i]);
+        args[i - first] = &columns[i];
+    }
+    if (self->plain && info->update_one)
+        return agg_update(state, self, feed->at, args, rows);
+    for (uint32_t i = 0; i < rows; i++) {
+        if (self->plain)
+            states[i] = agg_item_state(self, feed->at, state->one);
+        else
+            memcpy(&states[i], feed->tuples[i] + feed->layout->fields[0].offset, sizeof(void *));
+    }
+    TRY(info->update(&state->calls[feed->at], args, rows, states));
+done:
+    return st;
+}
+
 static Status feed_runs(Feed *feed, Sorter *const *sorters, uint32_t count)
 {
     Status st = OK;
-    Worker *worker = feed->worker;
+    Worker *worker = feed->state->worker;
     ARRAY(SpillFile *) runs = {0};
     RunMerge *merge;
+    uint32_t rows;
 
     for (uint32_t i = 0; i < count; i++) {
         TRY(sorter_spill(worker, sorters[i]));
         for (uint32_t k = 0; k < sorters[i]->runs.count; k++)
-            array_push(worker->scope, &runs, sorters[i]->runs.data[k]);
+            array_push(feed->scope, &runs, sorters[i]->runs.data[k]);
     }
-    feed->layout = &sorters[0]->layout;
-    TRY(run_merge_open(worker->ctx, worker->scope, feed->layout, runs.data, runs.count, &merge));
+    TRY(run_merge_open(worker->ctx, feed->scope, feed->layout, runs.data, runs.count, &merge));
     do {
-        TRY(run_merge_next(worker->ctx, merge, feed->tuples, BATCH_ROWS_MAX, &feed->count));
-        count = feed->count;
-        TRY(feed_flush(feed));
-    } while (count);
+        TRY(run_merge_next(worker->ctx, merge, feed->tuples, BATCH_ROWS_MAX, &rows));
+        if (rows)
+            TRY(feed_tuples(feed, rows));
+    } while (rows);
+    for (uint32_t i = 0; i < runs.count; i++)
+        spill_close(runs.data[i]);
 done:
     return st;
 }
 
-static Status feed_sorters(Feed *feed, Sorter *const *sorters, uint32_t count)
+static Status feed_sorted(Feed *feed, Sorter *const *sorters, uint32_t count)
 {
     Status st = OK;
-    Ctx *ctx = feed->worker->ctx;
-    bool spilled = false;
     SortEntry *entries;
     uint64_t total;
 
-    for (uint32_t i = 0; i < count; i++)
+    TRY(sorters_merge(feed->state->worker->ctx, feed->scope, sorters, count, &entries, &total));
+    for (uint64_t first = 0; first < total; first += BATCH_ROWS_MAX) {
+        uint32_t rows = (uint32_t)MIN(total - first, BATCH_ROWS_MAX);
+        for (uint32_t i = 0; i < rows; i++)
+            feed->tuples[i] = entries[first + i].tuple;
+        TRY(feed_tuples(feed, rows));
+    }
+done:
+    return st;
+}
+
+static Status sort_states(Worker *worker, void *arg)
+{
+    Status st = OK;
+    Completion *work = arg;
+    uint32_t at;
+
+    while ((at = atomic_fetch_add(&work->next, 1)) < work->count)
+        TRY(sorter_sort(worker->ctx, work->states[at]->ordered[work->at]));
+done:
+    return st;
+}
+
+static Status complete_ordered(Worker *worker, Completion *work)
+{
+    Status st = OK;
+    AggState *first = work->states[0];
+    Scope *scope = scope_open(first->scope, "sorted arguments");
+    Feed *feed = scope_new_scratch(scope, Feed, 1);
+    Sorter *sorters[QUERY_WORKERS_MAX];
+    bool spilled = false;
+
+    for (uint32_t i = 0; i < work->count; i++) {
+        sorters[i] = work->states[i]->ordered[work->at];
         spilled |= sorters[i]->runs.count > 0;
+    }
+    feed->state = first;
+    feed->self = work->self;
+    feed->at = work->at;
+    feed->scope = scope;
+    feed->layout = &first->ordered[work->at]->layout;
+    feed->buffers = vector_buffers_new(scope, feed->layout->fields_count);
     if (spilled) {
-        TRY(feed_runs(feed, sorters, count));
+        TRY(feed_runs(feed, sorters, work->count));
         goto done;
     }
-    for (uint32_t i = 0; i < count; i++)
-        TRY(sorter_sort(ctx, sorters[i]));
-    TRY(sorters_merge(ctx, feed->worker->scope, sorters, count, &entries, &total));
-    TRY(feed_entries(feed, &sorters[0]->layout, entries, total));
-done:
-    return st;
-}
-
-static Status add_distinct(Feed *feed, const AggTable *table, Sorter *sorter)
-{
-    Status st = OK;
-    const AggItem *item = &feed->self->items[feed->at];
-    uint32_t columns = table->layout.fields_count, rows;
-    AggScan scan = agg_scan(table);
-    const Vector *keys[16];
-
-    for (uint32_t i = 0; i < item->sort.keys_count; i++)
-        keys[i] = &feed->columns[feed->self->keys_count + item->order_args[i]];
-    while ((rows = agg_scan_next(&scan, feed->tuples, BATCH_ROWS_MAX)) > 0) {
-        for (uint32_t i = 0; i < columns; i++)
-            tuple_gather(&table->layout, i, feed->tuples, rows, &feed->buffers[i],
-                         &feed->columns[i]);
-        Batch batch = {rows, columns, feed->columns};
-        TRY(sorter_add(feed->worker->ctx, sorter, &batch, keys));
-        TRY(limit_sorter(feed->worker, sorter));
-    }
-done:
-    return st;
-}
-
-static Status complete_distinct(Feed *feed, AggState *const *states, uint32_t count)
-{
-    Status st = OK;
-    Worker *worker = feed->worker;
-    const SorterSpec *rows = &feed->self->items[feed->at].sort;
-    Scope *scope = scope_open(worker->scope, "distinct");
-    Sorter *sorter = sorter_new(worker->scope, rows);
-    SameKeys same = {0};
-    AggFiles **files;
-
-    TRY(agg_distinct_gather(worker->query, feed->self, feed->at, &files));
-    for (uint32_t part = 0; files && part < SPILL_PARTITIONS; part++) {
-        AggTable *all = agg_table_new(scope, rows->types, rows->columns_count, 0);
-        TRY(agg_distinct_load(worker, files, part, all));
-        TRY(add_distinct(feed, all, sorter));
-        scope_reset(scope);
-    }
-    if (files == NULL) {
-        AggTable *all = states[0]->distinct[feed->at];
-        for (uint32_t i = 1; i < count; i++)
-            TRY(agg_merge_table(worker->ctx, all, states[i]->distinct[feed->at], &same));
-        TRY(add_distinct(feed, all, sorter));
-    }
-    TRY(feed_sorters(feed, &sorter, 1));
+    if (work->count > 1)
+        TRY(query_parallel(worker->query, work->count, sort_states, work));
+    else
+        TRY(sort_states(worker, work));
+    TRY(feed_sorted(feed, sorters, work->count));
 done:
     scope_close(scope);
     return st;
 }
 
-static Status complete_ordered(Feed *feed, AggState *const *states, uint32_t count)
+static void begin_completion(const Query *query, AggStage *self, uint32_t at, AggState *alone,
+                             Completion *out)
 {
-    Sorter *sorters[QUERY_WORKERS_MAX];
-
-    for (uint32_t i = 0; i < count; i++)
-        sorters[i] = states[i]->ordered[feed->at];
-    return feed_sorters(feed, sorters, count);
+    *out = (Completion){.self = self, .at = at};
+    if (alone) {
+        out->states[out->count++] = alone;
+        return;
+    }
+    for (uint32_t i = 0; i < query->workers_max; i++) {
+        if (stage_state(&self->stage, i))
+            out->states[out->count++] = stage_state(&self->stage, i);
+    }
 }
 
-Status agg_late_complete(Query *query, AggStage *self, AggState *const *states, uint32_t count)
+Status agg_deferred_complete(Worker *worker, AggStage *self, AggState *alone)
 {
     Status st = OK;
+    Completion work;
 
     for (uint32_t i = 0; i < self->items_count; i++) {
-        if (!self->items[i].late)
-            continue;
-        Feed *feed = feed_new(query->caller, self, i, states[0]);
-        if (states[0]->distinct[i])
-            TRY(complete_distinct(feed, states, count));
-        else
-            TRY(complete_ordered(feed, states, count));
+        if (self->items[i].expr->agg.distinct) {
+            begin_completion(worker->query, self, i, alone, &work);
+            TRY(complete_distinct(worker, &work, alone == NULL));
+        }
+        if (self->items[i].late) {
+            begin_completion(worker->query, self, i, alone, &work);
+            TRY(complete_ordered(worker, &work));
+        }
     }
 done:
     return st;

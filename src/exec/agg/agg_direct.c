@@ -230,6 +230,11 @@ done:
     return st;
 }
 
+bool agg_table_is_direct(const AggTable *table)
+{
+    return table->direct && table->direct->slots;
+}
+
 Status agg_table_find_direct(Ctx *ctx, Scope *scope, AggTable *table, const Batch *keys,
                              size_t bytes_max, Tuple *tuples)
 {

@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The workers' tables become the result. One table is the result as it is; several are merged, each
-// part of them by one worker; few groups by the caller alone.
+// The workers' states become the result. Few groups are merged by the caller at once. Many are
+// completed by the workers that read them, a morsel at a time: the tables' tuples are merged, the
+// diverted rows are aggregated, and the groups are pushed on while they are still in the cache.
 #include "exec/agg/agg.h"
-#include "exec/agg/agg_parts.h"
-
-typedef struct AggMerge {
-    AggStage *self;
-    AggParts parts;
-    _Atomic uint32_t next;
-} AggMerge;
 
 Status agg_combine(Worker *worker, const AggStage *self, AggCall *calls, Tuple *const pair[2],
                    uint32_t rows)
@@ -72,50 +66,114 @@ static SameKeys same_groups(Worker *worker, const AggStage *self, const AggTable
     return (SameKeys){combine_groups, combining};
 }
 
-/* Each part goes into a table of its own. */
-static Status merge_parts(Worker *worker, void *arg)
+struct AggMerger {
+    Worker *worker;
+    AggStage *self;
+    SameKeys same;
+    MorselTable groups;
+    AggState *state; /* NULL until rows are to be aggregated */
+    PartsReader *diverted;
+    PartsReader **grouped; /* by item; see AggState.grouped */
+};
+
+static void add_readers(AggMerger *merger, const AggState *state)
+{
+    const AggStage *self = merger->self;
+
+    parts_reader_add(merger->diverted, state->local.rows);
+    for (uint32_t i = 0; i < self->items_count && self->has_deferred; i++) {
+        if (state->grouped[i] == NULL)
+            continue;
+        if (merger->grouped[i] == NULL)
+            merger->grouped[i] =
+                parts_reader_new(merger->worker->scope, self->items[i].grouped_shape);
+        parts_reader_add(merger->grouped[i], state->grouped[i]);
+    }
+}
+
+AggMerger *agg_merger_new(Worker *worker, AggStage *self)
+{
+    AggMerger *merger = scope_new(worker->scope, AggMerger);
+
+    merger->worker = worker;
+    merger->self = self;
+    merger->groups.scope = scope_open(worker->scope, "morsel");
+    merger->same = same_groups(worker, self, self->parts.locals.data[0]->table);
+    for (uint32_t i = 0; i < self->items_count; i++)
+        ((Combining *)merger->same.arg)->calls[i].scope = merger->groups.scope;
+    if (self->parts.rows.count == 0)
+        return merger;
+    merger->diverted = parts_reader_new(worker->scope, self->shape);
+    merger->grouped = scope_new_array(worker->scope, PartsReader *, self->items_count + 1);
+    for (uint32_t i = 0; i < worker->query->workers_max; i++) {
+        if (stage_state(&self->stage, i))
+            add_readers(merger, stage_state(&self->stage, i));
+    }
+    return merger;
+}
+
+/* Aggregates the distinct arguments of item `at`, or, if that is no item, the diverted rows. */
+static Status push_rows(AggMerger *merger, PartsReader *reader, uint32_t at, PartRange range)
 {
     Status st = OK;
-    AggMerge *merge = arg;
-    AggStage *self = merge->self;
-    SameKeys same = same_groups(worker, self, merge->parts.tables[0]);
-    uint32_t part;
+    Batch rows;
 
-    while ((part = atomic_fetch_add(&merge->next, 1)) < AGG_PARTS) {
-        self->tables[part] =
-            agg_table_new(worker->scope, self->key_types, self->keys_count, self->states_bytes);
-        TRY(agg_parts_merge(worker->ctx, &merge->parts, part, self->tables[part], &same));
-        if (!self->spilled) /* else groups from files will be looked for */
-            agg_table_seal(self->tables[part]);
+    parts_reader_seek(reader, range);
+    for (;;) {
+        TRY(parts_reader_next(merger->worker->ctx, reader, &rows));
+        if (rows.rows_count == 0)
+            break;
+        if (at < merger->self->items_count)
+            TRY(agg_push_distinct(merger->state, merger->self, at, &rows));
+        else
+            TRY(agg_push_diverted(merger->state, merger->self, &rows));
+        scope_reset(merger->worker->batch);
     }
 done:
     return st;
 }
 
-static Status merge_tables(Query *query, AggStage *self, AggTable *const *tables, uint32_t count)
+Status agg_merger_run(AggMerger *merger, uint32_t morsel, const AggTable **out)
 {
     Status st = OK;
-    AggMerge merge = {.self = self};
-    uint64_t groups = 0;
+    AggStage *self = merger->self;
+    PartRange range = agg_parts_range(&self->parts, morsel);
 
-    for (uint32_t i = 0; i < count; i++)
-        groups += agg_table_count(tables[i]);
-    bool serial = count == 1 || groups <= AGG_SERIAL_ROWS_MAX || self->has_late;
-    self->tables_count = serial ? 1 : AGG_PARTS;
-    self->tables = scope_new_array(query->scope, AggTable *, self->tables_count);
-    if (serial) {
-        SameKeys same = same_groups(query->caller, self, tables[0]);
-        for (uint32_t i = 1; i < count; i++)
-            TRY(agg_merge_table(query->ctx, tables[0], tables[i], &same));
-        self->tables[0] = tables[0];
+    TRY(agg_parts_merge(merger->worker->ctx, &self->parts, morsel, &merger->same, &merger->groups));
+    *out = merger->groups.table;
+    if (merger->diverted == NULL)
         goto done;
+    if (merger->state == NULL)
+        TRY(agg_final_state_new(merger->worker, self, &merger->state));
+    agg_state_begin(merger->state, self, merger->groups.scope, merger->groups.table);
+    TRY(push_rows(merger, merger->diverted, self->items_count, range));
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        if (merger->grouped[i])
+            TRY(push_rows(merger, merger->grouped[i], i, range));
     }
-    for (uint32_t i = 0; i < count; i++)
-        agg_table_seal(tables[i]);
-    TRY(agg_parts_split(query, tables, count, &merge.parts));
-    TRY(query_parallel(query, query->workers_max, merge_parts, &merge));
+    if (self->diverts_all)
+        TRY(agg_deferred_complete(merger->worker, self, merger->state));
 done:
     return st;
+}
+
+static Status prepare_parts(Query *query, AggStage *self, AggState *const *states, uint32_t count)
+{
+    AggParts *parts = &self->parts;
+    SameKeys same = {0};
+
+    parts->scope = query->scope;
+    parts->key_types = self->key_types;
+    for (uint32_t i = 0; i < count; i++) {
+        agg_parts_add(parts, &states[i]->local);
+        for (uint32_t k = 0; k < self->items_count && self->has_deferred; k++)
+            agg_parts_add_rows(parts, states[i]->grouped[k]);
+        if (states[i]->local.states_scope) /* each value is looked at again for the result */
+            parts->more_work += scope_data_bytes(states[i]->local.states_scope) / sizeof(double);
+    }
+    if (count > 1)
+        same = same_groups(query->caller, self, states[0]->table);
+    return agg_parts_prepare(query->caller, parts, &same);
 }
 
 static Status merge_plain(Query *query, AggStage *self, AggState *const *states, uint32_t count)
@@ -161,33 +219,28 @@ Status agg_complete(Query *query, void *arg)
     Status st = OK;
     AggStage *self = arg;
     AggState *states[QUERY_WORKERS_MAX];
-    AggTable *tables[QUERY_WORKERS_MAX];
     uint32_t count = 0;
+    bool has_diverted = false;
 
     if (stage_state(&self->stage, 0) == NULL)
         TRY(stage_open(query->caller, &self->stage));
     if (self->widest_set < self->plan->aggregate.sets_count)
         TRY(agg_derive_sets(query, self));
-    for (uint32_t i = 0; i < self->items_count; i++) {
-        if (self->items[i].deferred && !self->items[i].late)
-            TRY(agg_distinct_complete(query, self, i));
+    if (self->has_deferred && !self->diverts_all)
+        TRY(agg_deferred_complete(query->caller, self,
+                                  self->is_serial ? stage_state(&self->stage, 0) : NULL));
+    states[count++] = stage_state(&self->stage, 0);
+    for (uint32_t i = 1; i < query->workers_max; i++) {
+        if (stage_state(&self->stage, i))
+            states[count++] = stage_state(&self->stage, i);
     }
-    for (uint32_t i = 0; i < query->workers_max; i++) {
-        AggState *state = stage_state(&self->stage, i);
-        if (state == NULL)
-            continue;
-        tables[count] = state->table;
-        self->spilled |= state->full;
-        states[count++] = state;
-    }
-    if (self->plain) {
-        TRY(merge_plain(query, self, states, count));
-    } else {
+    if (self->plain)
+        return merge_plain(query, self, states, count);
+    for (uint32_t i = 0; i < count; i++)
+        has_diverted |= states[i]->local.rows != NULL;
+    if (!has_diverted) /* else there were rows, and each of them was in every set */
         TRY(add_empty_sets(self, states[0]));
-        TRY(merge_tables(query, self, tables, count));
-    }
-    if (self->has_late)
-        TRY(agg_late_complete(query, self, states, count));
+    TRY(prepare_parts(query, self, states, count));
 done:
     return st;
 }

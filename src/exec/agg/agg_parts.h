@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Several tables with the same keys become one, or AGG_PARTS: each part holds the keys whose hash
-// falls into it, so that workers can merge parts beside each other. Tuples stay where they are;
-// tables that were merged must outlive the result.
+// Brings the workers' LocalGroups together. Few groups are merged into one table at once. Otherwise
+// the work is divided into morsels, each a range of hash parts, which workers take independently:
+// a morsel's table starts with the merged tuples of these parts, and then gets their diverted rows.
+// Tuples stay where they are, so the workers' tables must outlive the morsels'.
 #ifndef DBASPOT_EXEC_AGG_AGG_PARTS_H
 #define DBASPOT_EXEC_AGG_AGG_PARTS_H
 
-#include "exec/agg/agg_table.h"
-#include "exec/exec_int.h"
+#include "base/array.h"
+#include "exec/agg/local_groups.h"
 
 /* What becomes of tuples whose key was there before; NULL: nothing. */
 typedef struct SameKeys {
@@ -15,24 +16,35 @@ typedef struct SameKeys {
     void *arg;
 } SameKeys;
 
-/* Some tuples, at most a batch and within what was expected. REQUIRES: their layout is the table's.
- */
-Status agg_adopt(Ctx *ctx, AggTable *into, Tuple *tuples, uint32_t rows, const SameKeys *same);
-/* All tuples of `from` into `into`. REQUIRES: their layouts are the same. */
-Status agg_merge_table(Ctx *ctx, AggTable *into, const AggTable *from, const SameKeys *same);
-
-/* Tables whose tuples are sorted by part. */
 typedef struct AggParts {
-    AggTable *const *tables;
-    uint32_t tables_count;
-    Tuple **tuples; /* by table */
+    Scope *scope;
+    const SqlType *key_types;
+    ARRAY(LocalGroups *) locals;
+    ARRAY(RowParts *) rows; /* all that are read by morsel */
+    uint64_t more_work;     /* in rows, beyond the merging, that is worth sharing among workers */
+    /* Set by agg_parts_prepare: */
+    uint32_t morsels;
+    AggTable *whole; /* the complete result, as the only morsel; NULL: it is made by parts */
+    Tuple **sorted;  /* by local: its tuples by part */
     _Atomic uint32_t next;
 } AggParts;
 
-/* In parallel. REQUIRES: the tables adopted nothing. */
-Status agg_parts_split(Query *query, AggTable *const *tables, uint32_t count, AggParts *out);
-/* A part of all tables into an empty one. */
-Status agg_parts_merge(Ctx *ctx, const AggParts *parts, uint32_t part, AggTable *into,
-                       const SameKeys *same);
+/* REQUIRES: all tables have the same layout, and have adopted nothing. */
+void agg_parts_add(AggParts *self, LocalGroups *local);
+/* More rows that are partitioned by the same keys; may be NULL. */
+void agg_parts_add_rows(AggParts *self, RowParts *rows);
+/* REQUIRES: there is a local; if there are several, `worker` is the query's caller. */
+Status agg_parts_prepare(Worker *worker, AggParts *self, const SameKeys *same);
+PartRange agg_parts_range(const AggParts *self, uint32_t morsel);
+
+/* One worker's table of the current morsel. */
+typedef struct MorselTable {
+    Scope *scope; /* set by the owner; reset for each morsel */
+    AggTable *table;
+} MorselTable;
+
+/* Replaces the table with one of the morsel's merged tuples. */
+Status agg_parts_merge(Ctx *ctx, const AggParts *self, uint32_t morsel, const SameKeys *same,
+                       MorselTable *into);
 
 #endif

@@ -16,7 +16,7 @@
 #define SLOTS_TRUST       (UINT64_C(1) << 22) /* … up to so many */
 #define AHEAD             32 /* tuples whose slots are fetched before they are needed */
 #define MIXED_TUPLES_MAX  32768
-#define PART_CHUNK_TUPLES 256
+#define PART_CHUNK_TUPLES 64
 #define ADDRESS_BITS      48
 #define ADDRESS_MASK      ((UINT64_C(1) << ADDRESS_BITS) - 1)
 
@@ -77,7 +77,7 @@ static uint64_t slots_for(const AggTable *table, uint64_t keys)
 }
 
 /* Room for `rows` more keys, at most half full. */
-static Status reserve(Ctx *ctx, AggTable *table, uint64_t rows)
+Status agg_table_reserve(Ctx *ctx, AggTable *table, uint64_t rows)
 {
     Status st = OK;
     uint64_t keys = agg_table_count(table) + rows;
@@ -247,7 +247,7 @@ static Status find(Ctx *ctx, AggTable *table, const Batch *keys, const uint64_t 
 {
     Status st = OK;
 
-    TRY(reserve(ctx, table, keys->rows_count));
+    TRY(agg_table_reserve(ctx, table, keys->rows_count));
     if (table->separates_parts && !table->open_chunks && table->tuples.count > MIXED_TUPLES_MAX) {
         table->open_chunks = scope_new_array(table->tuples.scope, TupleChunk *, AGG_PARTS);
         table->last_mixed = table->tuples.last;
@@ -279,27 +279,32 @@ Status agg_table_find(Ctx *ctx, AggTable *table, const Batch *keys, const uint64
     return find(ctx, table, keys, hashes, tuples);
 }
 
+/* Walks on for table->rejected[0..count), and appends those that reach a tuple to table->rows. */
+static uint32_t walk_on(AggTable *table, const uint64_t *hashes, uint32_t count, Tuple *tuples,
+                        uint32_t candidates)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t row = table->rejected[i];
+        tuples[row] = walk(table, hashes[row], &table->at[row]);
+        table->rows[candidates] = row;
+        candidates += tuples[row] != NULL;
+    }
+    return candidates;
+}
+
 void agg_table_lookup(AggTable *table, const Batch *keys, const uint64_t *hashes, Tuple *tuples)
 {
-    uint32_t count = keys->rows_count;
-
-    reserve_batch(table, count);
-    for (uint32_t row = 0; row < count; row++) {
-        table->rows[row] = row;
-        table->at[row] = hashes[row] & table->mask;
+    if (table->slots == NULL) {
+        memset(tuples, 0, keys->rows_count * sizeof *tuples);
+        return;
     }
-    while (count) {
-        uint32_t candidates = 0;
-        for (uint32_t i = 0; i < count; i++) {
-            uint32_t row = table->rows[i];
-            tuples[row] = table->slots ? walk(table, hashes[row], &table->at[row]) : NULL;
-            table->rows[candidates] = row;
-            candidates += tuples[row] != NULL;
-        }
+    reserve_batch(table, keys->rows_count);
+    uint32_t candidates = glance(table, hashes, keys->rows_count, tuples);
+    for (uint32_t count = keys->rows_count - candidates; count || candidates; candidates = 0) {
+        candidates = walk_on(table, hashes, count, tuples, candidates);
         count = compare(table, keys, table->rows, candidates, tuples);
-        memcpy(table->rows, table->rejected, count * sizeof *table->rows);
         for (uint32_t i = 0; i < count; i++)
-            table->at[table->rows[i]] = (table->at[table->rows[i]] + 1) & table->mask;
+            table->at[table->rejected[i]] = (table->at[table->rejected[i]] + 1) & table->mask;
     }
 }
 
@@ -344,7 +349,7 @@ Status agg_table_expect(Ctx *ctx, AggTable *table, uint64_t rows)
     uint64_t needed = table->adopted_count + rows;
     void *memory;
 
-    TRY(reserve(ctx, table, rows));
+    TRY(agg_table_reserve(ctx, table, rows));
     if (needed <= table->adopted_max)
         goto done;
     TRY(scope_alloc_data(ctx, table->tuples.scope, needed * sizeof(Tuple), &memory));

@@ -9,7 +9,7 @@
 
 #include "exec/tuple.h"
 
-#define AGG_PARTS 64
+#define AGG_PARTS 256
 
 typedef struct AggTable {
     TupleLayout layout; /* header: the 8-byte hash; extra: the states, zeroed in a new tuple */
@@ -55,8 +55,10 @@ Status agg_table_find(Ctx *ctx, AggTable *table, const Batch *keys, const uint64
    more; `scope` is for the batch. */
 Status agg_table_find_direct(Ctx *ctx, Scope *scope, AggTable *table, const Batch *keys,
                              size_t bytes_max, Tuple *tuples);
-/* The same for integer keys without NULLs that come in order. Nothing is hashed, so the table can
-   only be scanned. */
+/* Whether that function finds the groups in an array. */
+bool agg_table_is_direct(const AggTable *table);
+/* As agg_table_find, for integer keys without NULLs that come in order. Nothing is hashed, so the
+   table can only be scanned. */
 Status agg_table_find_sorted(Ctx *ctx, AggTable *table, const Batch *keys, Tuple *tuples);
 /* As agg_table_find, but nothing is added: NULL for a key that is not there. */
 void agg_table_lookup(AggTable *table, const Batch *keys, const uint64_t *hashes, Tuple *tuples);
@@ -66,6 +68,8 @@ Status agg_table_add(Ctx *ctx, AggTable *table, const Batch *keys);
 Status agg_table_add_new(Ctx *ctx, AggTable *table, const Batch *keys, uint32_t *added,
                          uint32_t *count);
 
+/* Room in the slots for `rows` more keys, so that they need not grow step by step. */
+Status agg_table_reserve(Ctx *ctx, AggTable *table, uint64_t rows);
 /* Room for `rows` tuples to be adopted. */
 Status agg_table_expect(Ctx *ctx, AggTable *table, uint64_t rows);
 /* Takes in tuples of a table with the same layout, which must outlive this one: found[i] is

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Set operations. UNION ALL is two children with one consumer, UNION the same below a DISTINCT.
-// INTERSECT and EXCEPT count each row's appearances on both sides in one table, in the calling
-// thread, and then give each row as often as it is due. A table beyond its memory goes to files and
-// is begun anew; then the counts of a row are added up partition by partition.
-#include "base/scratch.h"
-#include "exec/agg/agg_files.h"
+// INTERSECT and EXCEPT count each row's appearances on both sides, as GROUP BY would: each worker
+// has a LocalGroups for each side. Morsel by morsel, the counts are then added up, and each row is
+// given as often as it is due. Diverted rows of the right side are only looked up.
+#include "exec/agg/agg_parts.h"
 #include "exec/agg/distinct.h"
 #include "exec/builders.h"
 #include "exec/demand/pace.h"
@@ -28,47 +27,49 @@ struct Setop {
     Source source;
     const Plan *plan;
     SqlType *types;
-    Scope *scope; /* of the table */
-    AggTable *table;
-    AggFiles *files; /* NULL: all is in the table */
-    Tuple *tuples;
+    const RowShape *shape;
+    AggParts parts;
+    uint32_t counts_at; /* in a tuple */
 };
 
-static AggTable *new_table(const Setop *self, Scope *scope)
+static Status side_open(Worker *worker, Stage *stage, void **out)
 {
-    return agg_table_new(scope, self->types, self->plan->columns_count, sizeof(Counts));
+    const Setop *self = ((SideStage *)stage)->setop;
+    LocalGroups *local = scope_new(worker->scope, LocalGroups);
+
+    local->shape = self->shape;
+    local->table =
+        agg_table_new(worker->scope, self->types, self->plan->columns_count, sizeof(Counts));
+    *out = local;
+    return OK;
 }
 
-static Status spill_table(Worker *worker, Setop *self)
+/* Tuples may be NULL. */
+static void count_rows(const AggTable *table, Tuple const *tuples, uint32_t rows, uint32_t side)
 {
-    Status st = OK;
-
-    TRY(agg_files_add(worker, self->table, &self->files));
-    scope_reset(self->scope);
-    self->table = new_table(self, self->scope);
-done:
-    return st;
-}
-
-static Status side_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
-{
-    Status st = OK;
-    SideStage *side = (SideStage *)stage;
-    Setop *self = side->setop;
-
-    TRY(agg_table_find(worker->ctx, self->table, in, NULL, self->tuples));
-    for (uint32_t i = 0; i < in->rows_count; i++) {
-        Counts *counts = agg_tuple_states(self->table, self->tuples[i]);
-        counts->side[side->side]++;
+    for (uint32_t i = 0; i < rows; i++) {
+        if (tuples[i])
+            ((Counts *)agg_tuple_states(table, tuples[i]))->side[side]++;
     }
-    if (spill_is_possible(worker->query) &&
-        scope_data_bytes(self->scope) > spill_threshold(worker->query))
-        TRY(spill_table(worker, self));
+}
+
+static Status side_push(Worker *worker, Stage *stage, void *state, const Batch *in)
+{
+    Status st = OK;
+    const SideStage *side = (SideStage *)stage;
+    LocalGroups *local = state;
+    Batch keys = {in->rows_count, side->setop->plan->columns_count, in->columns};
+    Tuple tuples[BATCH_ROWS_MAX];
+    KeptRows kept;
+
+    kept.tuples = tuples;
+    TRY(local_groups_take(worker, local, &keys, &kept));
+    count_rows(local->table, tuples, kept.count, side->side);
 done:
     return st;
 }
 
-static const StageOps side_ops = {.name = "set operation", .push = side_push};
+static const StageOps side_ops = {.name = "set operation", .open = side_open, .push = side_push};
 
 /* How often a row is in the result. */
 static uint64_t copies(SetOp op, const Counts *counts)
@@ -87,7 +88,8 @@ static uint64_t copies(SetOp op, const Counts *counts)
 // --- reading ------------------------------------------------------------------------------------
 
 typedef struct ReadState {
-    Scope *scope; /* of a partition's table */
+    MorselTable counted;
+    PartsReader *readers[2]; /* by side; NULL: no rows were diverted */
     AggScan scan;
     Tuple from[BATCH_ROWS_MAX];
     uint32_t from_count, at;
@@ -102,54 +104,96 @@ static Setop *setop_of(Source *source)
     return (Setop *)((char *)source - offsetof(Setop, source));
 }
 
-static Status read_prepare(Query *query, Source *source, uint32_t *morsels)
-{
-    Status st = OK;
-    Setop *self = setop_of(source);
-
-    *morsels = 1;
-    if (self->files == NULL)
-        goto done;
-    TRY(spill_table(query->caller, self));
-    TRY(spill_set_finish(query->ctx, &self->files->set));
-    *morsels = SPILL_PARTITIONS;
-done:
-    return st;
-}
-
 static Status add_counts(void *arg, Tuple *into, Tuple *from, uint32_t rows)
 {
-    const AggTable *table = arg;
+    const Setop *self = arg;
 
     for (uint32_t i = 0; i < rows; i++) {
-        Counts *to = agg_tuple_states(table, into[i]);
-        const Counts *more = agg_tuple_states(table, from[i]);
+        Counts *to = (Counts *)(into[i] + self->counts_at);
+        const Counts *more = (const Counts *)(from[i] + self->counts_at);
         to->side[0] += more->side[0];
         to->side[1] += more->side[1];
     }
     return OK;
 }
 
+static Status read_prepare(Query *query, Source *source, uint32_t *morsels)
+{
+    Status st = OK;
+    Setop *self = setop_of(source);
+    AggParts *parts = &self->parts;
+
+    *morsels = 0;
+    for (uint32_t side = 0; side < 2; side++) {
+        for (uint32_t i = 0; i < query->workers_max; i++) {
+            if (stage_state(&self->sides[side].stage, i))
+                agg_parts_add(parts, stage_state(&self->sides[side].stage, i));
+        }
+        if (parts->locals.count == 0) /* the left side is empty, and so is the result */
+            return OK;
+    }
+    self->counts_at = parts->locals.data[0]->table->layout.extra_at;
+    TRY(agg_parts_prepare(query->caller, parts, &(SameKeys){add_counts, self}));
+    *morsels = parts->morsels;
+    source->cheap = parts->whole != NULL;
+done:
+    return st;
+}
+
+static ReadState *read_state_new(const Worker *worker, const Setop *self)
+{
+    ReadState *state = scope_new(worker->scope, ReadState);
+
+    state->counted.scope = scope_open(worker->scope, "morsel");
+    state->columns = scope_new_array(worker->scope, Vector, self->plan->columns_count + 1);
+    state->buffers = vector_buffers_new(worker->scope, self->plan->columns_count);
+    for (uint32_t side = 0; side < 2 && self->parts.rows.count; side++) {
+        state->readers[side] = parts_reader_new(worker->scope, self->shape);
+        for (uint32_t i = 0; i < worker->query->workers_max; i++) {
+            const LocalGroups *local = stage_state(&self->sides[side].stage, i);
+            if (local)
+                parts_reader_add(state->readers[side], local->rows);
+        }
+    }
+    return state;
+}
+
+static Status count_diverted(Ctx *ctx, ReadState *state, uint32_t side, PartRange range)
+{
+    Status st = OK;
+    AggTable *table = state->counted.table;
+    uint64_t hashes[BATCH_ROWS_MAX];
+    Batch rows;
+
+    parts_reader_seek(state->readers[side], range);
+    for (;;) {
+        TRY(parts_reader_next(ctx, state->readers[side], &rows));
+        if (rows.rows_count == 0)
+            break;
+        batch_hash(&rows, rows.columns_count, hashes);
+        if (side == 0)
+            TRY(agg_table_find(ctx, table, &rows, hashes, state->tuples));
+        else
+            agg_table_lookup(table, &rows, hashes, state->tuples);
+        count_rows(table, state->tuples, rows.rows_count, side);
+    }
+done:
+    return st;
+}
+
 static Status read_begin(Worker *worker, Source *source, uint32_t morsel, void **out)
 {
     Status st = OK;
     Setop *self = setop_of(source);
-    ReadState *state = *out;
-    AggTable *table = self->table;
 
-    if (state == NULL) {
-        *out = state = scope_new(worker->scope, ReadState);
-        state->scope = scope_open(worker->scope, "partition");
-        state->columns = scope_new_array(worker->scope, Vector, self->plan->columns_count + 1);
-        state->buffers = vector_buffers_new(worker->scope, self->plan->columns_count);
-    }
-    if (self->files) {
-        scope_reset(state->scope);
-        table = new_table(self, state->scope);
-        SameKeys same = {add_counts, table};
-        TRY(agg_files_load(worker->ctx, self->files, morsel, table, &same));
-    }
-    state->scan = agg_scan(table);
+    if (*out == NULL)
+        *out = read_state_new(worker, self);
+    ReadState *state = *out;
+    TRY(agg_parts_merge(worker->ctx, &self->parts, morsel, &(SameKeys){add_counts, self},
+                        &state->counted));
+    for (uint32_t side = 0; side < 2 && state->readers[side]; side++)
+        TRY(count_diverted(worker->ctx, state, side, agg_parts_range(&self->parts, morsel)));
+    state->scan = agg_scan(state->counted.table);
     state->from_count = state->at = 0;
 done:
     return st;
@@ -199,16 +243,17 @@ static Status build_counted(Query *query, const Plan *plan, Stage *to)
     for (uint32_t i = 0; i < plan->columns_count; i++)
         self->types[i] = plan->columns[i].type;
     self->plan = plan;
-    self->scope = scope_open(query->scope, "set operation");
-    self->table = new_table(self, self->scope);
-    self->tuples = scope_new_scratch(query->scope, Tuple, BATCH_ROWS_MAX);
-    self->source = (Source){.ops = &read_ops, .cheap = true};
+    self->shape =
+        row_shape_new(query->scope, self->types, plan->columns_count, plan->columns_count, false);
+    self->parts.scope = query->scope;
+    self->parts.key_types = self->types;
+    self->source.ops = &read_ops;
     for (uint32_t i = 0; i < 2; i++) {
         SideStage *side = &self->sides[i];
         side->setop = self;
         side->side = i;
         TRY(build_plan(query, plan->children[i],
-                       stage_init(query, &side->stage, &side_ops, NULL, true)));
+                       stage_init(query, &side->stage, &side_ops, NULL, false)));
     }
     pipeline_add(query, &self->source, to);
 done:
