@@ -3,6 +3,7 @@
 // Aggregates that keep every value: string_agg and array_agg. Rows come in the order that the call
 // asked for. Buffers double in the aggregate's memory. See agg.h.
 #include "func/agg_values.h"
+#include "types/array_editor.h"
 #include "types/xml/xml.h"
 
 /* --- string_agg --- */
@@ -16,24 +17,37 @@ typedef struct TextState {
 
 AGG_BYTES(string_agg, TextState)
 
+static NOINLINE Status grow_text(AggCall *call, AggText *s, size_t more)
+{
+    Status st = OK;
+    size_t cap = MAX(align_up(s->count + more, 16), s->cap * 2);
+    void *bytes;
+
+    TRY(ctx_check_cancel(call->ctx));
+    if (s->count + more > (size_t)0x3fffffff)
+        FAIL(call->ctx, E_PROGRAM_LIMIT_EXCEEDED, "string buffer exceeds maximum length");
+    TRY(scope_alloc_data(call->ctx, call->scope, cap, &bytes));
+    if (s->count)
+        memcpy(bytes, s->bytes, s->count);
+    s->bytes = bytes;
+    s->cap = cap;
+done:
+    return st;
+}
+
+Status agg_text_reserve(AggCall *call, AggText *s, size_t more)
+{
+    return more > s->cap - s->count ? grow_text(call, s, more) : OK;
+}
+
 Status agg_text_append(AggCall *call, AggText *s, Str text)
 {
     Status st = OK;
 
-    if (text.len > s->cap - s->count) {
-        TRY(ctx_check_cancel(call->ctx));
-        size_t cap = MAX(align_up(s->count + text.len, 16), s->cap * 2);
-        void *bytes;
-        if (s->count + text.len > (size_t)0x3fffffff)
-            FAIL(call->ctx, E_PROGRAM_LIMIT_EXCEEDED, "string buffer exceeds maximum length");
-        TRY(scope_alloc_data(call->ctx, call->scope, cap, &bytes));
-        if (s->count)
-            memcpy(bytes, s->bytes, s->count);
-        s->bytes = bytes;
-        s->cap = cap;
-    }
-    if (text.len)
-        memcpy(s->bytes + s->count, text.ptr, text.len);
+    if (text.len == 0)
+        return OK;
+    TRY(agg_text_reserve(call, s, text.len));
+    memcpy(s->bytes + s->count, text.ptr, text.len);
     s->count += text.len;
 done:
     return st;
@@ -204,21 +218,73 @@ done:
     return st;
 }
 
+/* The elements lie as they will in the array: values of a fixed width side by side, zeroed for a
+   NULL. A string has its length in front of it, which becomes an offset at the end. */
 typedef struct ArrayState {
-    AggValues values;
-    /* Of the arrays that array_agg(anyarray) stacks. */
-    ArrayShape shape;
-    uint32_t arrays;
-    bool any;
+    AggText elements;
+    AggText nulls; /* the uint32_t numbers of the elements that are NULL */
+    uint32_t count;
+    uint32_t arrays;  /* that array_agg(anyarray) has stacked */
+    ArrayShape shape; /* of each of those; array_agg(anyelement) has no room for it */
 } ArrayState;
 
-AGG_BYTES(array_agg, ArrayState)
 AGG_BYTES(array_agg_arrays, ArrayState)
+
+uint32_t agg_array_agg_bytes(UNUSED const SqlType *args)
+{
+    return (uint32_t)align_up(offsetof(ArrayState, shape), 16);
+}
+
+static Status check_size(Ctx *ctx, uint64_t count, uint64_t bytes)
+{
+    if (count <= ARRAY_ELEMENTS_MAX && bytes <= ARRAY_BYTES_MAX)
+        return OK;
+    return error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED, "array size exceeds the maximum allowed (%d)",
+                       count > ARRAY_ELEMENTS_MAX ? ARRAY_ELEMENTS_MAX : (int)ARRAY_BYTES_MAX);
+}
+
+/* `value` is as it lies in a vector; NULL stands for SQL NULL. */
+static Status push_element(AggCall *call, ArrayState *s, PhysType phys, const void *value)
+{
+    Status st = OK;
+    Str text = value && phys == PHYS_STRING ? strview_str(value) : (Str){"", 0};
+    uint32_t length = (uint32_t)text.len;
+    size_t bytes = phys == PHYS_STRING ? sizeof length + length : phys_size[phys];
+
+    TRY(check_size(call->ctx, (uint64_t)s->count + 1, s->elements.count + bytes));
+    TRY(agg_text_reserve(call, &s->elements, bytes));
+    char *to = s->elements.bytes + s->elements.count;
+    if (phys == PHYS_STRING) {
+        memcpy(to, &length, sizeof length);
+        memcpy(to + sizeof length, text.ptr, length);
+    } else if (value) {
+        memcpy(to, value, bytes);
+    } else {
+        memset(to, 0, bytes);
+    }
+    if (value == NULL)
+        TRY(agg_text_append(call, &s->nulls, (Str){(const char *)&s->count, sizeof s->count}));
+    else if (phys == PHYS_NUMERIC)
+        TRY(value_own(call->ctx, call->scope, phys, to));
+    s->elements.count += bytes;
+    s->count++;
+done:
+    return st;
+}
+
+static Status push_datum(AggCall *call, ArrayState *s, Datum element)
+{
+    return push_element(call, s, type_phys(element.type), element.is_null ? NULL : element.bytes);
+}
 
 static Status add_element(AggCall *call, ArrayState *s, const Vector *const *in, uint32_t row)
 {
-    s->any = true;
-    return agg_values_push(call, &s->values, element_from_vector(in[0], row));
+    const Vector *v = in[0];
+    const char *value = (const char *)v->values + (size_t)vector_index(v, row) * phys_size[v->phys];
+
+    if (v->type.oid == OID_NUMERIC)
+        return push_datum(call, s, element_from_vector(v, row));
+    return push_element(call, s, v->phys, vector_is_null(v, row) ? NULL : value);
 }
 
 static bool same_shape(const ArrayState *s, const ArrayView *view)
@@ -246,54 +312,143 @@ static Status add_array(AggCall *call, ArrayState *s, const Vector *const *in, u
         FAIL(call->ctx, E_PROGRAM_LIMIT_EXCEEDED,
              "number of array dimensions (%d) exceeds the maximum allowed (%d)",
              view.dimensions + 1, ARRAY_DIMENSIONS_MAX);
-    if (!s->any) {
+    if (s->arrays == 0) {
         s->shape.dimensions = view.dimensions;
         memcpy(s->shape.lengths, view.lengths, sizeof view.lengths);
         memcpy(s->shape.lower, view.lower, sizeof view.lower);
     }
     if (!same_shape(s, &view))
         FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "cannot accumulate arrays of different dimensionality");
-    s->any = true;
     s->arrays++;
     for (uint32_t i = 0; i < view.count; i++)
-        TRY(agg_values_push(call, &s->values, array_get(&view, i)));
+        TRY(push_datum(call, s, array_get(&view, i)));
 done:
     return st;
 }
 
+static uint32_t null_number(const ArrayState *s, size_t at)
+{
+    uint32_t number;
+
+    memcpy(&number, s->nulls.bytes + at * sizeof number, sizeof number);
+    return number;
+}
+
+/* REQUIRES: the digits of long numerics in `from` live as long as `into` is read. */
 static Status combine(AggCall *call, void *into, const void *from)
 {
     Status st = OK;
     ArrayState *s = into;
     const ArrayState *f = from;
 
-    if (!f->any)
-        goto done;
-    if (!s->any)
+    if (f->arrays && s->arrays == 0)
         s->shape = f->shape;
-    else if (memcmp(&s->shape, &f->shape, sizeof s->shape) != 0)
+    else if (f->arrays && memcmp(&s->shape, &f->shape, sizeof s->shape) != 0)
         FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "cannot accumulate arrays of different dimensionality");
-    s->any = true;
+    TRY(check_size(call->ctx, (uint64_t)s->count + f->count,
+                   s->elements.count + f->elements.count));
+    TRY(agg_text_append(call, &s->elements, (Str){f->elements.bytes, f->elements.count}));
+    for (size_t i = 0; i < f->nulls.count / sizeof(uint32_t); i++) {
+        uint32_t number = s->count + null_number(f, i);
+        TRY(agg_text_append(call, &s->nulls, (Str){(const char *)&number, sizeof number}));
+    }
     s->arrays += f->arrays;
-    for (uint32_t i = 0; i < f->values.count; i++)
-        TRY(agg_values_push(call, &s->values, f->values.elements[i]));
+    s->count += f->count;
 done:
     return st;
 }
 
-static Status finish_one(AggCall *call, const ArrayState *s, StrView *out)
+/* The form of an array of numerics depends on their values, so array_make decides it. */
+static Status finish_numerics(AggCall *call, const ArrayState *s, const ArrayShape *shape,
+                              StrView *out)
 {
-    SqlType element = array_element_type(call->result_type);
-    ArrayShape shape = {.dimensions = s->shape.dimensions + 1};
+    Status st = OK;
+    Scope *scope = scope_open(call->scope, "elements");
+    SqlType type = sql_type(OID_NUMERIC);
+    Datum *elements;
 
-    if (s->shape.dimensions == 0)
-        return array_make_1d(call->ctx, call->scope, element, s->values.elements, s->values.count,
-                             out);
+    TRY(scope_alloc_data(call->ctx, scope, s->count * sizeof(Datum), (void **)&elements));
+    for (uint32_t i = 0; i < s->count; i++)
+        elements[i] = (Datum){.type = type, .numeric = ((const Numeric *)s->elements.bytes)[i]};
+    for (size_t i = 0; i < s->nulls.count / sizeof(uint32_t); i++)
+        elements[null_number(s, i)].is_null = true;
+    TRY(array_make(call->ctx, call->scope, type, shape, elements, out));
+done:
+    scope_close(scope);
+    return st;
+}
+
+static uint8_t *put_validity(const ArrayState *s, uint8_t *to)
+{
+    size_t bytes = (s->count + 7) / 8;
+
+    memset(to, 0xff, bytes);
+    to[bytes - 1] = (uint8_t)(0xff >> (bytes * 8 - s->count));
+    for (size_t i = 0; i < s->nulls.count / sizeof(uint32_t); i++) {
+        uint32_t number = null_number(s, i);
+        to[number / 8] &= (uint8_t) ~(1U << number % 8);
+    }
+    return to + bytes;
+}
+
+static void put_strings(const ArrayState *s, uint8_t *offsets)
+{
+    uint8_t *strings = offsets + ((size_t)s->count + 1) * sizeof(uint32_t);
+    const char *from = s->elements.bytes;
+    uint32_t offset = 0, length;
+
+    for (uint32_t i = 0; i < s->count; i++, offsets += sizeof offset) {
+        memcpy(offsets, &offset, sizeof offset);
+        memcpy(&length, from, sizeof length);
+        memcpy(strings + offset, from + sizeof length, length);
+        from += sizeof length + length;
+        offset += length;
+    }
+    memcpy(offsets, &offset, sizeof offset);
+}
+
+static ArrayShape result_shape(const ArrayState *s)
+{
+    ArrayShape shape = {.dimensions = 1, .lengths = {(int32_t)s->count}, .lower = {1}};
+
+    if (s->arrays == 0)
+        return shape;
+    shape.dimensions += s->shape.dimensions;
     shape.lengths[0] = (int32_t)s->arrays;
-    shape.lower[0] = 1;
     memcpy(shape.lengths + 1, s->shape.lengths, (size_t)s->shape.dimensions * sizeof(int32_t));
     memcpy(shape.lower + 1, s->shape.lower, (size_t)s->shape.dimensions * sizeof(int32_t));
-    return array_make(call->ctx, call->scope, element, &shape, s->values.elements, out);
+    return shape;
+}
+
+static Status finish_one(AggCall *call, const ArrayState *s, StrView *out)
+{
+    Status st = OK;
+    ArrayShape shape = result_shape(s);
+    ArrayView view = {.element = sql_type(array_element_type(call->result_type).oid),
+                      .dimensions = shape.dimensions,
+                      .count = s->count};
+    PhysType phys = type_phys(view.element);
+    void *memory;
+
+    if (phys == PHYS_NUMERIC)
+        return finish_numerics(call, s, &shape, out);
+    view.width = phys == PHYS_STRING ? 0 : phys_size[phys];
+    memcpy(view.lengths, shape.lengths, sizeof view.lengths);
+    memcpy(view.lower, shape.lower, sizeof view.lower);
+    size_t bytes = array_header_bytes(view.dimensions) + s->elements.count +
+                   (s->nulls.count ? (s->count + 7) / 8 : 0) + (view.width ? 0 : sizeof(uint32_t));
+    TRY(check_size(call->ctx, s->count, bytes));
+    TRY(scope_alloc_data(call->ctx, call->scope, bytes, &memory));
+    uint8_t *to = array_put_header(memory, &view, s->nulls.count > 0);
+    if (s->nulls.count)
+        to = put_validity(s, to);
+    if (view.width)
+        memcpy(to, s->elements.bytes, s->elements.count);
+    else
+        put_strings(s, to);
+    *out = strview_make(memory, bytes);
+done:
+    return st;
 }
 
 #define ARRAY_AGG(prefix, add)                                                                    \
@@ -308,7 +463,7 @@ static Status finish_one(AggCall *call, const ArrayState *s, StrView *out)
         for (uint32_t i = 0; i < count; i++) {                                                    \
             TRY(ctx_check_cancel(call->ctx));                                                     \
             const ArrayState *s = states[i];                                                      \
-            if (!s->any)                                                                          \
+            if (s->count == 0)                                                                    \
                 bitmap_clear(vector_make_validity(out, call->scope, count), i);                   \
             else                                                                                  \
                 TRY(finish_one(call, s, &vector_flat(out, StrView)[i]));                          \

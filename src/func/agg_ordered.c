@@ -442,7 +442,8 @@ static bool are_peers(const Group *group, const Tallies *tallies, const uint8_t 
 {
     size_t width = phys_size[group->phys];
 
-    if (width == 4 ? memcmp(a, b, 4) == 0 : memcmp(a, b, width) == 0)
+    if ((width == 4 && memcmp(a, b, 4) == 0) || (width == 8 && memcmp(a, b, 8) == 0) ||
+        (width == 16 && memcmp(a, b, 16) == 0))
         return true;
     if (tallies->by_sort_key)
         return str_equal(sort_key_of(a), sort_key_of(b));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A growing list of values, and a growing text, in an aggregate's memory, for those that keep what
-// they see: array_agg, string_agg, json_agg, the ordered-set aggregates. They double when they are
+// they see: array_agg, string_agg, json_agg, range_agg. They double when they are
 // full; what they outgrow stays in the aggregate's scope. Private to this room; one thread a state.
 #ifndef DBASPOT_FUNC_AGG_VALUES_H
 #define DBASPOT_FUNC_AGG_VALUES_H
@@ -24,7 +24,8 @@ typedef struct AggText {
     size_t cap;
 } AggText;
 
-/* 54000 beyond a gigabyte. */
+/* Room for `more` bytes. Both functions raise 54000 beyond a gigabyte. */
+Status agg_text_reserve(AggCall *call, AggText *s, size_t more);
 Status agg_text_append(AggCall *call, AggText *s, Str text);
 
 /* The two updates of an aggregate that takes its input row by row:

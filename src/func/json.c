@@ -84,52 +84,81 @@ static void append_moment(StrBuf *buf, const TypeIoContext *session, const Datum
     strbuf_append_char(buf, '"');
 }
 
+/* Appends a value whose text is JSON already. False, with nothing appended, for NaN and infinities.
+ */
+static bool append_as_shown(StrBuf *buf, const TypeIoContext *io, const Datum *value,
+                            bool is_number)
+{
+    size_t start = buf->len;
+
+    type_output_datum(buf, value, io);
+    for (size_t at = start; is_number && at < MIN(start + 2, buf->len); at++) {
+        if (buf->ptr[at] == 'N' || buf->ptr[at] == 'I')
+            buf->len = start;
+    }
+    return buf->len > start;
+}
+
+static bool is_plain_text(Oid type)
+{
+    return type == OID_TEXT || type == OID_VARCHAR;
+}
+
 void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
 {
-    const TypeInfo *info = type_info(value->type.oid);
+    Oid type = value->type.oid;
     StrBuf text;
 
     if (value->is_null) {
         strbuf_append_c(buf, "null");
         return;
     }
-    if (value->type.oid == OID_HSTORE) {
+    if (is_plain_text(type)) {
+        json_append_string(buf, datum_str(value));
+        return;
+    }
+    if (type == OID_BOOL) {
+        strbuf_append_c(buf, value->boolean ? "true" : "false");
+        return;
+    }
+    if (type == OID_HSTORE) {
         jsonb_print(buf, datum_str(value), false);
         return;
     }
+    const TypeInfo *info = type_info(type);
     if (type_is_array(info)) {
         append_array(buf, io, value);
         return;
     }
-    if (type_is_row(value->type.oid)) {
-        append_record(buf, io, value->type.oid, strview_str(&value->string));
+    if (type_is_row(type)) {
+        append_record(buf, io, type, strview_str(&value->string));
         return;
     }
-    if (info->category == 'D' && value->type.oid != OID_TIME && info->ops == NULL) {
+    if (info->category == 'D' && type != OID_TIME && info->ops == NULL) {
         append_moment(buf, io, value);
         return;
     }
+    bool is_number = info->category == 'N' && !info->is_oid_alias && info->oid != OID_OID &&
+                     info->oid != OID_MONEY;
+    if ((is_number || type == OID_JSON || type == OID_JSONB) &&
+        append_as_shown(buf, io, value, is_number))
+        return;
     strbuf_init(&text);
     type_output_datum(&text, value, io);
-    Str shown = strbuf_str(&text);
-    bool number = info->category == 'N' && shown.len && !strchr("NI", shown.ptr[0]) &&
-                  !strchr("NI", shown.ptr[shown.len > 1]) && !info->is_oid_alias &&
-                  info->oid != OID_OID && info->oid != OID_MONEY;
-    if (value->type.oid == OID_BOOL)
-        strbuf_append_c(buf, value->boolean ? "true" : "false");
-    else if (number || value->type.oid == OID_JSON || value->type.oid == OID_JSONB)
-        strbuf_append_str(buf, shown);
-    else
-        json_append_string(buf, shown);
+    json_append_string(buf, strbuf_str(&text));
     strbuf_free(&text);
 }
 
 Status json_append_key(Ctx *ctx, StrBuf *buf, const TypeIoContext *io, const Datum *key)
 {
     Status st = OK;
-    const TypeInfo *info = type_info(key->type.oid);
     StrBuf text;
 
+    if (!key->is_null && is_plain_text(key->type.oid)) {
+        json_append_string(buf, datum_str(key));
+        return OK;
+    }
+    const TypeInfo *info = type_info(key->type.oid);
     strbuf_init(&text);
     if (type_is_array(info) || type_is_row(key->type.oid) || key->type.oid == OID_JSON ||
         key->type.oid == OID_JSONB)
