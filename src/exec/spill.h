@@ -38,11 +38,6 @@ uint64_t spill_plain_bytes(const SpillFile *file);
 Status spill_rewind(Ctx *ctx, SpillFile *file);
 Status spill_read(Ctx *ctx, SpillFile *file, TupleBuffer *into, Tuple *out, Str *key, bool *found);
 
-/* A file may hold blocks of bytes instead of tuples. Writes one; *at is where it lies. */
-Status spill_write_block(Ctx *ctx, SpillFile *file, Str block, uint64_t *at);
-/* Reads such a block into `scope`, 16-byte aligned. Several threads may do so at once. */
-Status spill_read_block(Ctx *ctx, const SpillFile *file, uint64_t at, Scope *scope, uint8_t **out);
-
 /* A worker's files by partition, opened when first written. */
 typedef struct SpillSet {
     const TupleLayout *layout;
@@ -56,5 +51,10 @@ static inline uint32_t spill_partition(uint64_t hash)
 
 Status spill_set_write(Worker *worker, SpillSet *set, uint32_t partition, Tuple tuple);
 Status spill_set_finish(Ctx *ctx, SpillSet *set);
+
+/* A file may hold blocks of bytes instead of tuples. Writes one; *at is where it lies. */
+Status spill_write_block(Ctx *ctx, SpillFile *file, Str block, uint64_t *at);
+/* Reads such a block into `scope`, 16-byte aligned. Several threads may do so at once. */
+Status spill_read_block(Ctx *ctx, const SpillFile *file, uint64_t at, Scope *scope, uint8_t **out);
 
 #endif

@@ -84,6 +84,8 @@ QUERIES = {
     "rollup": "SELECT s, n, count(*) FROM big GROUP BY ROLLUP (n, s)",
     "count distinct": "SELECT count(DISTINCT s), count(DISTINCT n) FROM big",
     "ordered aggregate": "SELECT length(string_agg(s, '' ORDER BY s)) FROM big",
+    "ordered aggregates by group": "SELECT array_agg(s ORDER BY n), count(DISTINCT s) FROM big GROUP BY id % 3",
+    "percentile of texts": "SELECT percentile_disc(ARRAY[0.1, 0.5]) WITHIN GROUP (ORDER BY s) FROM big GROUP BY id % 3",
     "collecting aggregates": "SELECT array_agg(s), jsonb_agg(n), json_agg(n) FROM big",
     "object aggregate": "SELECT jsonb_object_agg(s, n) FROM big",
     "range aggregate": "SELECT range_agg(int8range(n, n + 1)) FROM big",

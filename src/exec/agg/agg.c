@@ -325,6 +325,22 @@ done:
 /* The keys of a morsel are thinly spread over their range, so a large array would not pay. */
 #define FINAL_ARRAY_BYTES ((size_t)64 << 10)
 
+/* The states of a larger table are likely to be outside the cache. */
+#define CACHED_TUPLES_BYTES ((uint64_t)1 << 20)
+#define CACHE_LINE_BYTES    64
+
+/* The aggregates' loops would wait for them one after the other. */
+static void fetch_states(const AggTable *table, Tuple const *tuples, uint32_t rows)
+{
+    size_t first = table->layout.extra_at, last = first + table->states_bytes - 1;
+
+    for (uint32_t row = 0; row < rows; row++) {
+        for (size_t at = first; at < last; at += CACHE_LINE_BYTES)
+            prefetch_far(tuples[row] + at);
+        prefetch_far(tuples[row] + last);
+    }
+}
+
 /* Each row's group into state->few or state->tuples. */
 static Status find_groups(AggState *state)
 {
@@ -335,9 +351,13 @@ static Status find_groups(AggState *state)
     if (!query_has_fast_paths(worker->query))
         return agg_table_find(worker->ctx, state->table, &state->keys, NULL, state->tuples);
     TRY(agg_groups_find(worker->ctx, worker->batch, state->few, state->table, &state->keys));
-    if (state->few->few.groups_count == 0)
-        TRY(agg_table_find_direct(worker->ctx, worker->batch, state->table, &state->keys,
-                                  array_bytes, state->tuples));
+    if (state->few->few.groups_count)
+        goto done;
+    TRY(agg_table_find_direct(worker->ctx, worker->batch, state->table, &state->keys, array_bytes,
+                              state->tuples));
+    if (state->table->tuples.bytes > CACHED_TUPLES_BYTES && state->table->states_bytes &&
+        !state->is_final)
+        fetch_states(state->table, state->tuples, state->keys.rows_count);
 done:
     return st;
 }

@@ -7,8 +7,10 @@
 #include "exec/agg/agg.h"
 
 #include "base/scratch.h"
+#include "base/vectorize.h"
 
 #define ORDER_KEYS_MAX 16
+#define SLICE_ROWS_MIN 16384
 
 // --- describing ---------------------------------------------------------------------------------
 
@@ -269,40 +271,52 @@ done:
 
 /* Sorted tuples on their way to the aggregate. */
 typedef struct Feed {
-    AggState *state;
-    const AggStage *self;
-    uint32_t at;
+    Worker *worker;
+    const AggItem *item;
+    AggCall *call;
+    void *one; /* the state of a plain aggregate; NULL: each tuple has its state's address */
     Scope *scope;
     const TupleLayout *layout;
     VectorBuffer *buffers;
-    Tuple tuples[BATCH_ROWS_MAX];
+    Tuple *tuples;
 } Feed;
+
+static Feed feed_new(Worker *worker, Scope *scope, const Completion *work, AggCall *call)
+{
+    const AggItem *item = &work->self->items[work->at];
+
+    return (Feed){.worker = worker,
+                  .item = item,
+                  .call = call,
+                  .scope = scope,
+                  .layout = &work->states[0]->ordered[work->at]->layout,
+                  .buffers = vector_buffers_new(scope, item->sort.columns_count),
+                  .tuples = scope_new_scratch(scope, Tuple, BATCH_ROWS_MAX)};
+}
 
 static Status feed_tuples(Feed *feed, uint32_t rows)
 {
     Status st = OK;
-    AggState *state = feed->state;
-    const AggStage *self = feed->self;
-    const AggInfo *info = self->items[feed->at].info;
+    const AggInfo *info = feed->item->info;
     Vector columns[AGG_ARGS_MAX + 1];
     const Vector *args[AGG_ARGS_MAX];
     void *states[BATCH_ROWS_MAX];
-    uint32_t first = self->plain ? 0 : 1;
+    uint32_t first = feed->one ? 0 : 1;
 
-    TRY(ctx_check_cancel(state->worker->ctx));
-    for (uint32_t i = first; i < feed->layout->fields_count; i++) {
+    TRY(ctx_check_cancel(feed->worker->ctx));
+    for (uint32_t i = first; i < feed->item->sort.columns_count; i++) {
         tuple_gather(feed->layout, i, feed->tuples, rows, &feed->buffers[i], &columns[i]);
         args[i - first] = &columns[i];
     }
-    if (self->plain && info->update_one)
-        return agg_update(state, self, feed->at, args, rows);
+    if (feed->one && info->update_one)
+        return info->update_one(feed->call, args, rows, feed->one);
     for (uint32_t i = 0; i < rows; i++) {
-        if (self->plain)
-            states[i] = agg_item_state(self, feed->at, state->one);
+        if (feed->one)
+            states[i] = feed->one;
         else
             memcpy(&states[i], feed->tuples[i] + feed->layout->fields[0].offset, sizeof(void *));
     }
-    TRY(info->update(&state->calls[feed->at], args, rows, states));
+    TRY(info->update(feed->call, args, rows, states));
 done:
     return st;
 }
@@ -310,7 +324,7 @@ done:
 static Status feed_runs(Feed *feed, Sorter *const *sorters, uint32_t count)
 {
     Status st = OK;
-    Worker *worker = feed->state->worker;
+    Worker *worker = feed->worker;
     ARRAY(SpillFile *) runs = {0};
     RunMerge *merge;
     uint32_t rows;
@@ -332,19 +346,70 @@ done:
     return st;
 }
 
-static Status feed_sorted(Feed *feed, Sorter *const *sorters, uint32_t count)
+static Status feed_entries(Feed *feed, const SortEntry *entries, uint64_t count)
 {
     Status st = OK;
-    SortEntry *entries;
-    uint64_t total;
 
-    TRY(sorters_merge(feed->state->worker->ctx, feed->scope, sorters, count, &entries, &total));
-    for (uint64_t first = 0; first < total; first += BATCH_ROWS_MAX) {
-        uint32_t rows = (uint32_t)MIN(total - first, BATCH_ROWS_MAX);
-        for (uint32_t i = 0; i < rows; i++)
+    for (uint64_t first = 0; first < count; first += BATCH_ROWS_MAX) {
+        uint32_t rows = (uint32_t)MIN(count - first, BATCH_ROWS_MAX);
+        for (uint32_t i = 0; i < rows; i++) {
             feed->tuples[i] = entries[first + i].tuple;
+            prefetch_far(feed->tuples[i]);
+        }
         TRY(feed_tuples(feed, rows));
     }
+done:
+    return st;
+}
+
+/* The sorted rows of a plain aggregate, of which each worker takes a slice. */
+typedef struct Slices {
+    const Completion *work;
+    const SortEntry *entries;
+    uint64_t entries_count;
+    uint32_t count;
+    void *states[QUERY_WORKERS_MAX];
+    _Atomic uint32_t next;
+} Slices;
+
+static Status feed_slices(Worker *worker, void *arg)
+{
+    Status st = OK;
+    Slices *slices = arg;
+    const Completion *work = slices->work;
+    Feed feed = feed_new(worker, worker->scope, work, &agg_calls_new(worker, work->self)[work->at]);
+    uint32_t at;
+
+    while ((at = atomic_fetch_add(&slices->next, 1)) < slices->count) {
+        uint64_t first = slices->entries_count * at / slices->count;
+        uint64_t end = slices->entries_count * (at + 1) / slices->count;
+        feed.one = slices->states[at];
+        TRY(feed_entries(&feed, slices->entries + first, end - first));
+    }
+done:
+    return st;
+}
+
+/* A list that is joined from consecutive slices is the same list. A sum of floats is not, so only
+   the built-in aggregates that collect their values are fed in slices. */
+static Status feed_sorted(Feed *feed, const Completion *work, const SortEntry *entries,
+                          uint64_t count)
+{
+    Status st = OK;
+    Query *query = feed->worker->query;
+    const AggInfo *info = feed->item->info;
+    Slices slices = {
+        .work = work, .entries = entries, .entries_count = count, .states = {feed->one}};
+
+    slices.count = (uint32_t)MIN(count / SLICE_ROWS_MIN, query->workers_max);
+    if (slices.count < 2 || !work->self->plain || work->self->is_serial || !info->ordered ||
+        info->extension)
+        return feed_entries(feed, entries, count);
+    for (uint32_t i = 1; i < slices.count; i++)
+        slices.states[i] = scope_alloc(query->scope, info->state_bytes(feed->item->arg_types));
+    TRY(query_parallel(query, slices.count, feed_slices, &slices));
+    for (uint32_t i = 1; i < slices.count; i++)
+        TRY(info->combine(feed->call, feed->one, slices.states[i]));
 done:
     return st;
 }
@@ -361,34 +426,45 @@ done:
     return st;
 }
 
+/* Sorts the rows that the states have in memory into one list. */
+static Status sort_rows(Feed *feed, Completion *work, Sorter *const *sorters, SortEntry **entries,
+                        uint64_t *count)
+{
+    Status st = OK;
+    Worker *worker = feed->worker;
+
+    if (work->count > 1)
+        TRY(query_parallel(worker->query, work->count, sort_states, work));
+    else
+        TRY(sort_states(worker, work));
+    TRY(sorters_merge(worker->ctx, feed->scope, sorters, work->count, entries, count));
+done:
+    return st;
+}
+
 static Status complete_ordered(Worker *worker, Completion *work)
 {
     Status st = OK;
     AggState *first = work->states[0];
     Scope *scope = scope_open(first->scope, "sorted arguments");
-    Feed *feed = scope_new_scratch(scope, Feed, 1);
+    Feed feed = feed_new(worker, scope, work, &first->calls[work->at]);
     Sorter *sorters[QUERY_WORKERS_MAX];
     bool spilled = false;
+    SortEntry *entries;
+    uint64_t count;
 
     for (uint32_t i = 0; i < work->count; i++) {
         sorters[i] = work->states[i]->ordered[work->at];
         spilled |= sorters[i]->runs.count > 0;
     }
-    feed->state = first;
-    feed->self = work->self;
-    feed->at = work->at;
-    feed->scope = scope;
-    feed->layout = &first->ordered[work->at]->layout;
-    feed->buffers = vector_buffers_new(scope, feed->layout->fields_count);
+    if (work->self->plain)
+        feed.one = agg_item_state(work->self, work->at, first->one);
     if (spilled) {
-        TRY(feed_runs(feed, sorters, work->count));
+        TRY(feed_runs(&feed, sorters, work->count));
         goto done;
     }
-    if (work->count > 1)
-        TRY(query_parallel(worker->query, work->count, sort_states, work));
-    else
-        TRY(sort_states(worker, work));
-    TRY(feed_sorted(feed, sorters, work->count));
+    TRY(sort_rows(&feed, work, sorters, &entries, &count));
+    TRY(feed_sorted(&feed, work, entries, count));
 done:
     scope_close(scope);
     return st;

@@ -2,7 +2,9 @@
 //
 // Finds groups without hashing most rows. Where equal keys follow each other,
 // only the first of each run is looked up. Otherwise, while integer keys stay within a small range,
-// an array indexed by them remembers each group's tuple. The hash table remains the authority.
+// an array indexed by them remembers each group's tuple. Strings from small dictionaries count as
+// integers, by the numbers that they get when they first appear. The hash table remains the
+// authority.
 #include "base/select.h"
 #include "base/vectorize.h"
 #include "exec/agg/agg_table.h"
@@ -15,6 +17,9 @@
 /* The array is made once the rows seen are this share of its slots. */
 #define SEEN_SHARE  16
 #define SLACK_SHARE 16
+/* A batch's dictionary is numbered if it has at most so many strings. */
+#define WORDS_MAX   (BATCH_ROWS_MAX / 4)
+#define NO_ROW      UINT16_MAX
 
 /* The values of one key that the array covers. */
 typedef struct KeyWindow {
@@ -23,6 +28,8 @@ typedef struct KeyWindow {
 
 typedef struct AggDirect {
     KeyWindow windows[KEYS_MAX];
+    AggTable *words[KEYS_MAX]; /* of a string key: the values so far; a state is a number, from 1 */
+    int32_t words_count[KEYS_MAX];
     uint32_t windows_made;
     uint64_t rows_seen;
     bool lacks_runs;
@@ -35,12 +42,18 @@ static bool is_integer(const Vector *v)
     return v->phys >= PHYS_INT16 && v->phys <= PHYS_INT64;
 }
 
+static bool is_coded(const Vector *v)
+{
+    return v->phys == PHYS_STRING && v->form != VECTOR_FLAT;
+}
+
 static bool suits_array(const Batch *keys)
 {
     bool suits = keys->columns_count <= KEYS_MAX;
 
     for (uint32_t i = 0; suits && i < keys->columns_count; i++)
-        suits = is_integer(&keys->columns[i]) && keys->columns[i].type.oid != OID_NUMERIC;
+        suits = is_coded(&keys->columns[i]) ||
+                (is_integer(&keys->columns[i]) && keys->columns[i].type.oid != OID_NUMERIC);
     return suits;
 }
 
@@ -151,6 +164,82 @@ done:
     return st;
 }
 
+VECTORIZED static uint32_t last_index(Vector v, uint32_t rows)
+{
+    uint32_t last = 0;
+
+    for (uint32_t row = 0; v.form == VECTOR_DICT && row < rows; row++)
+        last = MAX(last, v.indexes[row]);
+    return last;
+}
+
+/* Replaces a coded string key by the numbers of its values. Only the entries of the dictionary that
+   occur are looked up; `last` is the greatest of them. */
+static Status number_words(Ctx *ctx, Scope *scope, AggDirect *self, uint32_t key, Batch *keys,
+                           uint32_t last)
+{
+    Status st = OK;
+    const Vector v = keys->columns[key];
+    uint16_t row_of[WORDS_MAX];
+    uint32_t rows[WORDS_MAX], count = 0;
+    Tuple found[WORDS_MAX];
+    int32_t *numbers = scope_new_array(scope, int32_t, last + 1);
+
+    memset(row_of, 0xff, (last + 1) * sizeof *row_of);
+    for (uint32_t row = 0; row < keys->rows_count; row++)
+        row_of[vector_index(&v, row)] = (uint16_t)row;
+    for (uint32_t i = 0; i <= last; i++) {
+        if (row_of[i] != NO_ROW)
+            rows[count++] = row_of[i];
+    }
+    Batch words = {keys->rows_count, 1, &keys->columns[key]};
+    TRY(find_some(ctx, scope, self->words[key], &words, &(TupleRows){found, rows, count}));
+    for (uint32_t i = 0; i < count; i++) {
+        int32_t *number = agg_tuple_states(self->words[key], found[i]);
+        if (*number == 0)
+            *number = ++self->words_count[key];
+        numbers[vector_index(&v, rows[i])] = *number;
+    }
+    keys->columns[key] = (Vector){.type = sql_type(OID_INT4),
+                                  .phys = PHYS_INT32,
+                                  .form = v.form,
+                                  .values = numbers,
+                                  .indexes = v.indexes};
+done:
+    return st;
+}
+
+/* Makes integers of all keys. *suits is false if a dictionary is too large for that to pay. */
+static Status number_keys(Ctx *ctx, Scope *scope, AggTable *table, Batch *keys, bool *suits)
+{
+    Status st = OK;
+    AggDirect *self = table->direct;
+    uint32_t lasts[KEYS_MAX] = {0};
+
+    *suits = suits_array(keys);
+    for (uint32_t i = 0; i < keys->columns_count && *suits; i++) {
+        if (is_coded(&keys->columns[i]))
+            lasts[i] = last_index(keys->columns[i], keys->rows_count);
+        *suits = lasts[i] < keys->rows_count / 4;
+    }
+    if (!*suits)
+        return OK;
+    Vector *columns = scope_new_array(scope, Vector, keys->columns_count + 1);
+    for (uint32_t i = 0; i < keys->columns_count; i++)
+        columns[i] = keys->columns[i];
+    keys->columns = columns;
+    for (uint32_t i = 0; i < keys->columns_count; i++) {
+        if (!is_coded(&columns[i]))
+            continue;
+        if (self->words[i] == NULL)
+            self->words[i] = agg_table_new(table->tuples.scope, &table->layout.fields[i].type, 1,
+                                           sizeof(int32_t));
+        TRY(number_words(ctx, scope, self, i, keys, lasts[i]));
+    }
+done:
+    return st;
+}
+
 /* NULL is the digit after the window's last. False if a value lies outside the window. */
 VECTORIZED static bool add_digits(KeyWindow window, Vector v, uint32_t rows,
                                   uint32_t *restrict codes)
@@ -252,9 +341,12 @@ Status agg_table_find_direct(Ctx *ctx, Scope *scope, AggTable *table, const Batc
     AggDirect *self = table->direct;
     if (!self->lacks_runs)
         return find_by_runs(ctx, scope, table, keys, tuples);
-    if (!suits_array(keys))
+    Batch numbers = *keys;
+    bool suits;
+    TRY(number_keys(ctx, scope, table, &numbers, &suits));
+    if (!suits)
         return agg_table_find(ctx, table, keys, NULL, tuples);
-    uint64_t slots = make_codes(self, keys, codes);
+    uint64_t slots = make_codes(self, &numbers, codes);
     self->rows_seen += keys->rows_count;
     if (slots == 0 || slots > MIN(SLOTS_MAX, bytes_max / sizeof(Tuple))) {
         self->windows_made = slots ? WINDOWS_MAX : self->windows_made + 1;

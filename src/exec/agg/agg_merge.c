@@ -237,7 +237,7 @@ Status agg_complete(Query *query, void *arg)
     if (self->plain)
         return merge_plain(query, self, states, count);
     for (uint32_t i = 0; i < count; i++)
-        has_diverted |= states[i]->local.rows != NULL;
+        has_diverted |= states[i]->local.rows && row_parts_count(states[i]->local.rows) > 0;
     if (!has_diverted) /* else there were rows, and each of them was in every set */
         TRY(add_empty_sets(self, states[0]));
     TRY(prepare_parts(query, self, states, count));
