@@ -79,6 +79,31 @@ static uint32_t best_arg(const Eval *eval, uint32_t row, int sign)
     return best;
 }
 
+#define KEEP_EXTREMES(T)                                                \
+    for (uint32_t row = 0; row < rows; row++) {                         \
+        T x = vector_at(&v, T, row), best = i ? ((T *)values)[row] : x; \
+        ((T *)values)[row] = sign > 0 ? MAX(best, x) : MIN(best, x);    \
+    }
+
+/* False, with nothing done, unless the arguments are held as integers and have no NULLs. */
+static bool keep_integer_extremes(const Eval *eval, uint32_t rows, int sign)
+{
+    PhysType phys = eval->result.phys;
+    void *values = eval->values;
+    bool suits = phys == PHYS_INT32 || phys == PHYS_INT64;
+
+    for (uint32_t i = 0; i < eval->args_count; i++)
+        suits &= eval->vectors[i]->validity == NULL;
+    for (uint32_t i = 0; suits && i < eval->args_count; i++) {
+        const Vector v = *eval->vectors[i];
+        if (phys == PHYS_INT32)
+            KEEP_EXTREMES(int32_t)
+        else
+            KEEP_EXTREMES(int64_t)
+    }
+    return suits;
+}
+
 static Status run_extreme(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     Status st = OK;
@@ -92,7 +117,8 @@ static Status run_extreme(Worker *worker, Eval *eval, const Batch *in, const Vec
         TRY(eval_coerce(worker, eval, rows, &eval->vectors[i]));
     size_t width = phys_size[eval->result.phys];
     uint64_t *validity = eval_result_validity(worker, eval, rows);
-    for (uint32_t row = 0; row < rows; row++) {
+    bool is_done = keep_integer_extremes(eval, rows, sign);
+    for (uint32_t row = 0; row < rows && !is_done; row++) {
         uint32_t best = best_arg(eval, row, sign);
         if (best == UINT32_MAX) {
             bitmap_clear(validity, row);
