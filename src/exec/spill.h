@@ -52,4 +52,9 @@ static inline uint32_t spill_partition(uint64_t hash)
 Status spill_set_write(Worker *worker, SpillSet *set, uint32_t partition, Tuple tuple);
 Status spill_set_finish(Ctx *ctx, SpillSet *set);
 
+/* A file may hold blocks of bytes instead of tuples. Writes one; *at is where it lies. */
+Status spill_write_block(Ctx *ctx, SpillFile *file, Str block, uint64_t *at);
+/* Reads such a block into `scope`, 16-byte aligned. Several threads may do so at once. */
+Status spill_read_block(Ctx *ctx, const SpillFile *file, uint64_t at, Scope *scope, uint8_t **out);
+
 #endif
