@@ -137,12 +137,25 @@ DATUM_KERNEL(func_range_intersect)
     return intersect(call->ctx, call->scope, &arg[0], &arg[1], out);
 }
 
-DATUM_KERNEL(func_range_overlaps)
+static Status overlaps_row(FuncCall *call UNUSED, const Datum *arg, Datum *out)
 {
     Cursor a = first_span(&arg[0]), b = first_span(&arg[1]);
     RangeSpan span;
 
     out->boolean = next_common(&a, &b, &span);
+    return OK;
+}
+
+Status func_range_overlaps(KERNEL_PARAMS)
+{
+    for (uint32_t row = 0; row < rows; row++) {
+        bool overlaps = false;
+        if (kernel_row_valid(out, row) &&
+            !range_overlaps_quickly(strview_str(&vector_at(args[0], StrView, row)),
+                                    strview_str(&vector_at(args[1], StrView, row)), &overlaps))
+            return kernel_each_row(call, args, rows, overlaps_row, out);
+        vector_flat(out, uint8_t)[row] = overlaps;
+    }
     return OK;
 }
 

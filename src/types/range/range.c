@@ -96,6 +96,57 @@ bool range_extent(Str bytes, RangeSpan *out)
     return true;
 }
 
+typedef struct NumberSpan {
+    int64_t lower, upper;
+    bool has_lower, has_upper; /* the bound is inclusive */
+} NumberSpan;
+
+static int64_t read_number(const char *at, size_t width)
+{
+    int32_t narrow;
+    int64_t wide;
+
+    if (width == sizeof narrow) {
+        memcpy(&narrow, at, sizeof narrow);
+        return narrow;
+    }
+    memcpy(&wide, at, sizeof wide);
+    return wide;
+}
+
+static bool read_number_span(Str bytes, NumberSpan *out)
+{
+    RangeReader reader = range_read(bytes);
+    Oid type = reader.bound_type;
+    bool is_narrow = type == OID_INT4 || type == OID_DATE;
+    size_t header = 1 + sizeof(uint32_t), width = is_narrow ? sizeof(int32_t) : sizeof(int64_t);
+
+    if ((!is_narrow && type != OID_INT8 && type != OID_TIMESTAMP && type != OID_TIMESTAMPTZ) ||
+        reader.rest.len != 2 * (header + width))
+        return false;
+    const char *lower = reader.rest.ptr, *upper = lower + header + width;
+    if ((*lower & BOUND_INFINITE) || (*upper & BOUND_INFINITE))
+        return false;
+    *out = (NumberSpan){read_number(lower + header, width), read_number(upper + header, width),
+                        *lower & BOUND_INCLUSIVE, *upper & BOUND_INCLUSIVE};
+    return true;
+}
+
+static bool begins_before_end(const NumberSpan *a, const NumberSpan *b)
+{
+    return a->lower < b->upper || (a->lower == b->upper && a->has_lower && b->has_upper);
+}
+
+bool range_overlaps_quickly(Str a, Str b, bool *out)
+{
+    NumberSpan x, y;
+
+    if (!read_number_span(a, &x) || !read_number_span(b, &y))
+        return false;
+    *out = begins_before_end(&x, &y) && begins_before_end(&y, &x);
+    return true;
+}
+
 static int infinity(const RangeBound *bound)
 {
     return !bound->value.is_null ? 0 : bound->is_lower ? -1 : 1;

@@ -67,6 +67,10 @@ void range_spans(Scope *scope, Str bytes, RangeSpans *out);
 /* From the first lower bound to the last upper one; false if the value is empty. */
 bool range_extent(Str bytes, RangeSpan *out);
 
+/* Decides whether two ranges or multiranges overlap, if each is one finite span of integers, dates
+   or timestamps. Returns false for all others. */
+bool range_overlaps_quickly(Str a, Str b, bool *out);
+
 /* Orders lower and upper bounds alike, by the points that they admit. */
 int range_compare_bounds(const RangeBound *a, const RangeBound *b);
 /* The bound of what lies on the other side. REQUIRES: it is finite. */
