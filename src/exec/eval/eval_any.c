@@ -8,6 +8,9 @@
 
 #include "types/array.h"
 
+#include <float.h>
+#include <math.h>
+
 /* Memory for longer arrays is released after each row, not with the batch. */
 #define SHORT_ARRAY_MAX 256
 /* A set for one batch pays from so many rows and elements. */
@@ -70,9 +73,22 @@ static void any_write(Worker *worker, Eval *eval, const uint8_t *answers, uint32
     }
 }
 
+static bool is_integer(Oid type)
+{
+    return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
+}
+
+static bool is_float(Oid type)
+{
+    return type == OID_FLOAT4 || type == OID_FLOAT8;
+}
+
 static bool suits_set(const Eval *eval)
 {
-    return eval->call.func->args[0] == eval->call.func->args[1] &&
+    Oid left = eval->call.func->args[0], right = eval->call.func->args[1];
+
+    return (left == right || (is_integer(left) && is_integer(right)) ||
+            (is_float(left) && is_float(right))) &&
            is_operator(eval->expr, eval->expr->func.all ? COMPARE_NE : COMPARE_EQ);
 }
 
@@ -86,6 +102,60 @@ static Status get_elements(Ctx *ctx, Scope *scope, const ArrayView *view, Datum 
             TRY(ctx_check_cancel(ctx));
         (*out)[i] = array_get(view, i);
     }
+done:
+    return st;
+}
+
+/* Converts an integer or a float to another width. False if that type has no equal value. */
+static bool convert_exactly(Datum *value, Oid to)
+{
+    Datum from = *value;
+
+    *value = (Datum){.type = sql_type(to), .is_null = from.is_null};
+    if (from.is_null)
+        return true;
+    if (to == OID_FLOAT8) {
+        value->float64 = from.float32;
+        return true;
+    }
+    if (to == OID_FLOAT4) {
+        if (isfinite(from.float64) && fabs(from.float64) > FLT_MAX)
+            return false;
+        value->float32 = (float)from.float64;
+        return isnan(from.float64) || value->float32 == from.float64;
+    }
+    int64_t number = from.type.oid == OID_INT8 ? from.int64 : from.int32;
+    if (from.type.oid == OID_INT2)
+        number = from.int16;
+    if (to == OID_INT2) {
+        value->int16 = (int16_t)number;
+        return value->int16 == number;
+    }
+    if (to == OID_INT4) {
+        value->int32 = (int32_t)number;
+        return value->int32 == number;
+    }
+    value->int64 = number;
+    return true;
+}
+
+/* The elements as a set of the tested value's type. REQUIRES: suits_set. */
+static Status set_of_elements(Ctx *ctx, Scope *scope, const Eval *eval, const ArrayView *array,
+                              ValueSet **out)
+{
+    Status st = OK;
+    Oid tested = eval->call.func->args[0];
+    uint32_t count = 0;
+    Datum *values;
+
+    TRY(get_elements(ctx, scope, array, &values));
+    if (tested == eval->call.func->args[1])
+        return value_set_new(ctx, scope, array->element, values, array->count, out);
+    for (uint32_t i = 0; i < array->count; i++) {
+        values[count] = values[i];
+        count += convert_exactly(&values[count], tested);
+    }
+    TRY(value_set_new(ctx, scope, sql_type(tested), values, count, out));
 done:
     return st;
 }
@@ -194,11 +264,9 @@ static Status probe_batch_set(Worker *worker, Eval *eval, const ArrayView *array
 {
     Status st = OK;
     Scope *scope = scope_open(worker->batch, "array elements");
-    Datum *values;
     ValueSet *set;
 
-    TRY(get_elements(worker->ctx, scope, array, &values));
-    TRY(value_set_new(worker->ctx, scope, array->element, values, array->count, &set));
+    TRY(set_of_elements(worker->ctx, scope, eval, array, &set));
     probe_set(worker, eval, set, eval->vectors[0], rows);
 done:
     scope_close(scope);
@@ -241,11 +309,9 @@ static Status any_prepare(Worker *worker, Eval *eval)
     if (array.is_null)
         goto done;
     array_view(strview_str(&array.string), &view);
+    if (view.count && suits_set(eval))
+        return set_of_elements(worker->ctx, worker->scope, eval, &view, &any->set);
     TRY(get_elements(worker->ctx, worker->scope, &view, &values));
-    if (view.count && suits_set(eval)) {
-        TRY(value_set_new(worker->ctx, worker->scope, view.element, values, view.count, &any->set));
-        goto done;
-    }
     any->count = view.count;
     any->elements = scope_new_array(worker->scope, Vector, MAX(view.count, 1));
     for (uint32_t i = 0; i < view.count; i++)

@@ -110,6 +110,14 @@ done:
 
 // --- IN -----------------------------------------------------------------------------------------
 
+/* From so many constants on, a list that also has other members hashes them. */
+#define MIXED_SET_MIN 4u
+
+typedef struct MixedList {
+    ValueSet *set;
+    ARRAY(Eval *) others;
+} MixedList;
+
 static void negate(uint8_t *values, uint32_t rows, bool negated)
 {
     for (uint32_t row = 0; negated && row < rows; row++)
@@ -178,27 +186,63 @@ done:
     return st;
 }
 
+/* The answer from the set, corrected by the other members. */
+static Status run_in_mixed(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = OK;
+    const MixedList *list = eval->special;
+    uint32_t rows = in->rows_count;
+    const Vector *x, *member;
+
+    TRY(eval_run(worker, eval->args[0], in, &x));
+    eval_result_flat(worker, eval, rows);
+    uint8_t *values = eval->values;
+    uint64_t *validity = eval_result_validity(worker, eval, rows);
+    value_set_probe(list->set, x, rows, values, validity);
+    for (uint32_t i = 0; i < list->others.count; i++) {
+        TRY(eval_run(worker, list->others.data[i], in, &member));
+        for (uint32_t row = 0; row < rows; row++) {
+            if (values[row] || vector_is_null(x, row))
+                continue;
+            if (vector_is_null(member, row)) {
+                bitmap_clear(validity, row);
+            } else if (vector_equal(x, row, member, row)) {
+                values[row] = 1;
+                bitmap_set(validity, row);
+            }
+        }
+    }
+    negate(values, rows, eval->expr->test.negated);
+    *out = &eval->result;
+done:
+    return st;
+}
+
 static Status init_in(Worker *worker, Eval *eval)
 {
     Status st = OK;
-    uint32_t count = eval->args_count - 1;
-    Datum *values = scope_new_array(worker->scope, Datum, MAX(count, 1));
+    Datum *values = scope_new_array(worker->scope, Datum, eval->args_count);
+    MixedList *list = scope_new(worker->scope, MixedList);
+    SqlType type = eval->expr->args[0]->type;
+    uint32_t count = 0;
 
     eval->fn = run_in_list;
-    for (uint32_t i = 0; i < count; i++) {
-        const Expr *arg = eval->expr->args[i + 1];
-        bool simple = arg->kind == EXPR_CONST || arg->kind == EXPR_PARAM;
-        if (!simple || arg->type.typmod != eval->expr->args[1]->type.typmod)
-            goto done;
+    for (uint32_t i = 1; i < eval->args_count; i++) {
+        const Expr *arg = eval->expr->args[i];
+        bool is_simple = arg->kind == EXPR_CONST || arg->kind == EXPR_PARAM;
+        if (!is_simple || (count && arg->type.typmod != type.typmod)) {
+            array_push(worker->scope, &list->others, eval->args[i]);
+            continue;
+        }
+        type = arg->type;
         TRY(ctx_check_cancel(worker->ctx));
-        TRY(eval_datum(worker, eval->args[i + 1], &values[i]));
+        TRY(eval_datum(worker, eval->args[i], &values[count++]));
     }
-    if (count == 0)
+    if (count < (list->others.count ? MIXED_SET_MIN : 1))
         goto done;
-    ValueSet *set;
-    TRY(value_set_new(worker->ctx, worker->scope, eval->expr->args[1]->type, values, count, &set));
-    eval->special = set;
-    eval->fn = run_in_set;
+    TRY(value_set_new(worker->ctx, worker->scope, type, values, count, &list->set));
+    eval->special = list->others.count ? (void *)list : list->set;
+    eval->fn = list->others.count ? run_in_mixed : run_in_set;
 done:
     return st;
 }
