@@ -5,8 +5,20 @@
 // evaluated on many pairs at once. All join types, any condition.
 #include "base/scratch.h"
 #include "exec/builders.h"
+#include "exec/fast_paths.h"
 #include "exec/join/join.h"
+#include "exec/join/pair_index.h"
 #include "exec/row_store.h"
+
+#include <stdlib.h>
+
+/* An index pays from so many rows on either side, and if it leaves one pair in so many. */
+#define INDEX_LEFT_MIN  32
+#define INDEX_RIGHT_MIN 64
+#define INDEX_SHARE     32
+#define ROW_PAIRS_MIN   16u
+#define ROW_PAIRS_MAX   (1u << 20)
+#define PAIRS_PER_ROUND (8 * BATCH_ROWS_MAX)
 
 typedef struct NestedJoin {
     Stage stage;
@@ -16,6 +28,12 @@ typedef struct NestedJoin {
     RowStore right;
     uint8_t *right_matched; /* RIGHT, FULL: by right row, set by any worker */
     bool null_aware;
+    /* The first worker that has had enough left rows builds the index, if one serves. */
+    Scope *index_scope; /* NULL: there are too few right rows */
+    Mutex lock;         /* of that scope and the two below */
+    bool is_index_tried;
+    const PairIndex *index;
+    uint64_t *batch_starts; /* the number of the first row in each right batch */
 } NestedJoin;
 
 typedef struct NestedState {
@@ -26,6 +44,10 @@ typedef struct NestedState {
     Vector *out;      /* left columns, right columns */
     Vector *nulls;    /* of the right side */
     uint32_t *kept;
+    uint64_t left_rows;
+    PairSearch *search; /* NULL: all pairs are tested */
+    uint64_t *pairs;    /* found by it, and not yet tested */
+    uint32_t pairs_count, row_pairs_max;
 } NestedState;
 
 static Status nested_open(Worker *worker, Stage *stage, void **out)
@@ -189,6 +211,139 @@ done:
     return st;
 }
 
+// --- pairs from an index ------------------------------------------------------------------------
+
+static Status open_search(NestedState *state)
+{
+    Status st = OK;
+    NestedJoin *self = state->self;
+    Worker *worker = state->worker;
+    void *memory;
+
+    mutex_lock(&self->lock);
+    if (!self->is_index_tried)
+        st = pair_index_new(worker, self->index_scope, self->plan, &self->right, &self->index);
+    self->is_index_tried = true;
+    const PairIndex *index = self->index;
+    mutex_unlock(&self->lock);
+    if (st != OK || index == NULL)
+        return st;
+    state->row_pairs_max =
+        (uint32_t)MIN(MAX(self->right.rows_count / INDEX_SHARE, ROW_PAIRS_MIN), ROW_PAIRS_MAX);
+    TRY(scope_alloc_data(worker->ctx, worker->scope,
+                         (PAIRS_PER_ROUND + state->row_pairs_max) * sizeof(uint64_t), &memory));
+    state->pairs = memory;
+    TRY(pair_search_new(worker, index, &state->search));
+done:
+    return st;
+}
+
+/* Different pairs whose right rows lie in one batch. */
+static Status meet_pairs(NestedState *state, const Batch *in, const uint64_t *found, uint32_t count)
+{
+    Status st = OK;
+    Scope *scope = state->worker->batch;
+    uint32_t at = pair_right_batch(found[0]), kept;
+    uint32_t *left_rows = scope_new_array(scope, uint32_t, 2 * count);
+    uint32_t *right_rows = left_rows + count;
+    Batch left, right;
+
+    for (uint32_t i = 0; i < count; i++) {
+        left_rows[i] = pair_left_row(found[i]);
+        right_rows[i] = pair_right_row(found[i]);
+    }
+    batch_slice(&left, scope, in, left_rows, count);
+    batch_slice(&right, scope, &state->self->right.batches.data[at], right_rows, count);
+    put_batch(state->out, &left);
+    put_batch(state->out + in->columns_count, &right);
+    Batch pairs = {count, in->columns_count + right.columns_count, state->out};
+    TRY(budget_spend(state->worker->ctx, state->worker->query->budget, BUDGET_OF_LOOKUP + count));
+    TRY(test_pairs(state, &pairs, &kept, NULL));
+    for (uint32_t i = 0; i < kept; i++) {
+        TRY(note_left(state, left_rows[state->kept[i]]));
+        note_right(state, state->self->batch_starts[at] + right_rows[state->kept[i]]);
+    }
+    TRY(emit_pairs(state, &pairs, kept));
+done:
+    return st;
+}
+
+static int compare_pairs(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+static Status meet_found(NestedState *state, const Batch *in)
+{
+    Status st = OK;
+    uint64_t *pairs = state->pairs;
+    uint32_t count = 0;
+
+    qsort(pairs, state->pairs_count, sizeof *pairs, compare_pairs);
+    for (uint32_t i = 0; i < state->pairs_count; i++) { /* two arms of an OR may find the same */
+        if (count == 0 || pairs[i] != pairs[count - 1])
+            pairs[count++] = pairs[i];
+    }
+    state->pairs_count = 0;
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && end - first < BATCH_ROWS_MAX &&
+               pair_right_batch(pairs[end]) == pair_right_batch(pairs[first]))
+            end++;
+        TRY(meet_pairs(state, in, pairs + first, end - first));
+    }
+done:
+    return st;
+}
+
+/* Left rows that match much of the right side meet all of it, which is faster. */
+static Status meet_crowded(NestedState *state, const Batch *in, const uint32_t *rows,
+                           uint32_t count)
+{
+    Status st = OK;
+    const NestedJoin *self = state->self;
+    bool needs_one = join_is_left_only(self->plan->join.type);
+
+    for (uint32_t at = 0; at < self->right.batches.count && count; at++) {
+        const Batch *right = &self->right.batches.data[at];
+        TRY(budget_spend(state->worker->ctx, state->worker->query->budget,
+                         (uint64_t)count * right->rows_count));
+        for (uint32_t i = 0; i < count; i++) {
+            if (!needs_one || state->matched[rows[i]] != 1)
+                TRY(left_row(state, in, rows[i], right, self->batch_starts[at]));
+        }
+    }
+done:
+    return st;
+}
+
+static Status meet_by_index(NestedState *state, const Batch *in)
+{
+    Status st = OK;
+    uint32_t *crowded = scope_new_array(state->worker->batch, uint32_t, in->rows_count + 1);
+    uint32_t crowded_count = 0;
+
+    for (uint32_t row = 0; row < in->rows_count; row++) {
+        uint32_t count = pair_search_row(state->search, row, state->pairs + state->pairs_count,
+                                         state->row_pairs_max);
+        if (count == state->row_pairs_max)
+            crowded[crowded_count++] = row;
+        else
+            state->pairs_count += count;
+        if (state->pairs_count >= PAIRS_PER_ROUND)
+            TRY(meet_found(state, in));
+    }
+    TRY(meet_found(state, in));
+    TRY(meet_crowded(state, in, crowded, crowded_count));
+    if (crowded_count >= INDEX_LEFT_MIN && crowded_count > in->rows_count - in->rows_count / 8)
+        state->search = NULL;
+done:
+    return st;
+}
+
+// --- the stage ----------------------------------------------------------------------------------
+
 static Status emit_unmatched(NestedState *state, const Batch *in)
 {
     uint32_t count = 0, right = state->self->plan->children[1]->columns_count;
@@ -214,9 +369,18 @@ static Status nested_push(Worker *worker, Stage *stage, void *arg, const Batch *
     NestedJoin *self = state->self;
     JoinType type = self->plan->join.type;
     uint64_t first = 0;
+    bool uses_index = false;
 
     memset(state->matched, 0, in->rows_count);
-    for (uint32_t i = 0; i < self->right.batches.count; i++) {
+    if (self->index_scope && state->left_rows < INDEX_LEFT_MIN &&
+        state->left_rows + in->rows_count >= INDEX_LEFT_MIN)
+        TRY(open_search(state));
+    state->left_rows += in->rows_count;
+    if (state->search)
+        TRY(pair_search_begin(worker, state->search, in, &uses_index));
+    if (uses_index)
+        TRY(meet_by_index(state, in));
+    for (uint32_t i = 0; i < self->right.batches.count && !uses_index; i++) {
         const Batch *right = &self->right.batches.data[i];
         TRY(meet(state, in, right, first));
         first += right->rows_count;
@@ -295,6 +459,23 @@ static const SourceOps rest_ops = {
 
 // --- building -----------------------------------------------------------------------------------
 
+static void free_lock(void *lock)
+{
+    mutex_free(lock);
+}
+
+static void allow_index(Query *query, NestedJoin *self)
+{
+    const RowStore *right = &self->right;
+
+    self->index_scope = scope_open(query->scope, "pair index");
+    mutex_init(&self->lock);
+    scope_defer(query->scope, free_lock, &self->lock);
+    self->batch_starts = scope_new_array(query->scope, uint64_t, right->batches.count);
+    for (uint32_t i = 1; i < right->batches.count; i++)
+        self->batch_starts[i] = self->batch_starts[i - 1] + right->batches.data[i - 1].rows_count;
+}
+
 static Status right_complete(Query *query, void *arg)
 {
     Status st = OK;
@@ -302,6 +483,10 @@ static Status right_complete(Query *query, void *arg)
     JoinType type = self->plan->join.type;
     void *memory;
 
+    /* An index leaves out the pairs for which the condition is unknown. */
+    if (self->condition && !self->null_aware && self->right.rows_count >= INDEX_RIGHT_MIN &&
+        query_has_fast_paths(query) && !query->row_by_row && !expr_is_volatile(self->condition))
+        allow_index(query, self);
     if (type != JOIN_RIGHT && type != JOIN_FULL)
         goto done;
     TRY(scope_alloc_data(query->ctx, query->scope, self->right.rows_count + 1, &memory));

@@ -3,6 +3,8 @@
 // Terms of ranges, multiranges and networks. A value is widened to an interval of 64-bit numbers,
 // and its one term is a size class and the interval's start. The intervals of a class that overlap
 // [a, b] start between a minus the class's size and b: one key range per class. See opclass.h.
+#include "func/index/interval_terms.h"
+
 #include "func/datum_kernel.h"
 #include "func/index/opclass.h"
 #include "types/range/range.h"
@@ -14,11 +16,6 @@
 #define CLASS_BITS 3
 #define CLASSES    ((64 + CLASS_BITS - 1) / CLASS_BITS + 1)
 #define SIGN_BIT   (UINT64_C(1) << 63)
-
-typedef struct Extent {
-    uint64_t first, last;
-    bool empty;
-} Extent;
 
 /* Monotone, but different values may get the same number. */
 static uint64_t number_of(const Datum *bound, uint64_t if_infinite)
@@ -51,21 +48,21 @@ static uint64_t number_of(const Datum *bound, uint64_t if_infinite)
     return isnan(real) ? UINT64_MAX : bits & SIGN_BIT ? ~bits : bits | SIGN_BIT;
 }
 
-static Extent extent_of(const Datum *value)
+IntervalExtent interval_extent(const Datum *value)
 {
     RangeSpan span = {.lower.value = *value, .upper.value = *value};
 
     if (type_ops(value->type.oid) == &inet_ops) {
         Inet network = inet_masked(inet_unpack(datum_str(value)));
         int shift = network.width > 64 ? 64 : 0;
-        return (Extent){
+        return (IntervalExtent){
             (uint64_t)(network.address >> shift),
             (uint64_t)((network.address | inet_host_mask(network, network.bits)) >> shift), false};
     }
     if (type_info(value->type.oid)->subtype && !range_extent(datum_str(value), &span))
-        return (Extent){.empty = true};
-    return (Extent){number_of(&span.lower.value, 0), number_of(&span.upper.value, UINT64_MAX),
-                    false};
+        return (IntervalExtent){.empty = true};
+    return (IntervalExtent){number_of(&span.lower.value, 0),
+                            number_of(&span.upper.value, UINT64_MAX), false};
 }
 
 static uint64_t class_size(int size_class)
@@ -84,7 +81,7 @@ static Str make_term(int size_class, uint64_t start, char room[static 9])
 
 static Status interval_extract(FuncCall *call, const Datum *value, Terms *out)
 {
-    Extent extent = extent_of(value);
+    IntervalExtent extent = interval_extent(value);
     int size_class = 0;
     char room[9];
 
@@ -96,7 +93,7 @@ static Status interval_extract(FuncCall *call, const Datum *value, Terms *out)
 /* Bounds count as inclusive, so adjacent ranges overlap here. */
 static Status interval_search(FuncCall *call, const char *op, const Datum *operand, TermSearch *out)
 {
-    Extent extent = extent_of(operand);
+    IntervalExtent extent = interval_extent(operand);
     bool is_range = type_ops(operand->type.oid) != &inet_ops;
     char low[9], high[9];
 
