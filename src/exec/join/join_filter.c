@@ -8,6 +8,7 @@
 
 #include "base/scratch.h"
 #include "exec/agg/agg_table.h"
+#include "exec/demand/pace.h"
 #include "exec/fast_paths.h"
 #include "exec/join/hash_join.h"
 #include "sql/plan/leakproof.h"
@@ -99,6 +100,42 @@ static bool are_leakproof(const HashJoin *join)
     return true;
 }
 
+/* The keys of one side under the names of the columns that the join equates them with; NULL unless
+   each has such a column. */
+static const ColumnId *equal_columns(const FilterSearch *search, const ExprList *own,
+                                     const ExprList *other, const ColumnId *ids)
+{
+    uint32_t count = search->join->keys_count;
+    ColumnId *equal = scope_new_array(search->query->scope, ColumnId, count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        for (uint32_t k = 0; k < own->count; k++) {
+            const Expr *a = own->data[k], *b = other->data[k];
+            if (a->kind == EXPR_COLUMN && a->column.id == ids[i] && b->kind == EXPR_COLUMN &&
+                type_equal(a->type, b->type))
+                equal[i] = b->column.id;
+        }
+        if (equal[i] == 0)
+            return NULL;
+    }
+    return equal;
+}
+
+/* A row of the build side can only match rows that have its keys. Keys that come from the build
+   side reach the probe side through the join's own filter. */
+static void search_build_side(const FilterSearch *search, const Plan *plan, const ColumnId *ids)
+{
+    const JoinPlan *join = &plan->join;
+    bool is_left = hash_join_builds_left(plan);
+    const Plan *built = plan->children[!is_left];
+    const ColumnId *equal = is_left
+                                ? equal_columns(search, &join->right_keys, &join->left_keys, ids)
+                                : equal_columns(search, &join->left_keys, &join->right_keys, ids);
+
+    if (equal && !pace_plan_has_effects(built))
+        search_scans(search, built, equal);
+}
+
 static void search_join(const FilterSearch *search, const Plan *plan, const ColumnId *ids)
 {
     JoinType type = plan->join.type;
@@ -108,6 +145,8 @@ static void search_join(const FilterSearch *search, const Plan *plan, const Colu
     search_scans(search, plan->children[0], ids);
     if (type == JOIN_INNER && plan->join.method != JOIN_INDEX)
         search_scans(search, plan->children[1], ids);
+    if ((type == JOIN_INNER || type == JOIN_SEMI) && plan->join.method == JOIN_HASH)
+        search_build_side(search, plan, ids);
 }
 
 static void search_scans(const FilterSearch *search, const Plan *plan, const ColumnId *ids)
