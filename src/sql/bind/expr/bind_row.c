@@ -443,7 +443,7 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
     if (op.ptr[0] == '~')
         strict = op.ptr[1] == '<' ? STR("~<~") : STR("~>~");
     uint32_t at = c->left.count - 1;
-    Expr *rest, *less, *equal, *sides[2];
+    Expr *rest, *less = NULL, *equal, *sides[2];
     bool is_users;
 
     TRY(bind_pair(b, c, op, at, &rest));
@@ -469,7 +469,7 @@ static Status bind_ordered(Binder *b, const RowComparison *c, Str op, Expr **out
             rest = expr_with_operand(b->scope, shared, rest);
     }
     *out = rest;
-    if (c->rows->right == NULL && c->left.count > 1 && op.ptr[0] != '~')
+    if (c->left.count > 1 && op.ptr[0] != '~' && !is_users && expr_has_subquery(less))
         TRY(add_leading_bound(b, c, op, out));
 done:
     return st;
