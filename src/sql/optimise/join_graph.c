@@ -17,6 +17,7 @@
 #define PACED_ROWS        1e6
 #define ROWS_MAX          1e100L
 #define SHARE_LEAST       1e-9
+#define NEGLIGIBLE_SHARE  0.03
 /* Nobody would test a mark that is always true. */
 #define MARK_SHARE_MAX    0.5
 
@@ -419,11 +420,47 @@ static void offer(JoinNode *best, const JoinNode *left, const JoinNode *right, J
                                  .build_left = build_left});
 }
 
+/* Whether `side` is a filtered table that costs next to nothing beside `other`. Hashing it then
+   risks little even if `other` gives few rows. If that gives many, its scans skip those without a
+   match, which no other method lets them do. */
+static bool is_cheap_filter(const JoinGraph *g, const JoinNode *side, const JoinNode *other)
+{
+    const BlockRel *rel = &g->b->rels[__builtin_ctzll(side->set)];
+
+    return !side->left && !side->plan && rel->plan->kind == PLAN_SCAN &&
+           rel->plan->scan.filters.count > 0 && !paths_are_forced(g->b->o) &&
+           side->cost + build_cost(side->rows) <= other->cost * NEGLIGIBLE_SHARE;
+}
+
+/* Returns true if no other method should be considered. */
+static bool offer_hash_joins(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
+                             double inputs_cost, JoinNode *out)
+{
+    const BlockRel *rel = &g->b->rels[__builtin_ctzll(right->set)];
+    JoinType op = right->operand ? rel->op : JOIN_INNER;
+    bool mirrored = op == JOIN_INNER || op == JOIN_LEFT || op == JOIN_SEMI || op == JOIN_ANTI;
+    bool must_build_right = op == JOIN_INNER && is_cheap_filter(g, right, left);
+    bool must_build_left = op == JOIN_INNER && is_cheap_filter(g, left, right);
+    double pairs = pairs_met(g, left, right, out->rows);
+    double left_matched = op == JOIN_INNER || op == JOIN_SEMI ? pairs : INFINITY;
+    double right_matched = right->operand ? left->rows * MAX(rel->matches, rel->tested) : pairs;
+    double both = inputs_cost + (pairs - out->rows) * COST_PAIR;
+
+    if (!must_build_left)
+        offer(out, left, right, JOIN_HASH, false,
+              both + hash_cost(g, right->rows, left, left_matched) + collecting_penalty(g, right));
+    if (mirrored && !must_build_right)
+        offer(out, left, right, JOIN_HASH, true,
+              both + hash_cost(g, left->rows, right, right_matched) + collecting_penalty(g, left) +
+                  mirroring_penalty(g, left, right));
+    return must_build_left || must_build_right;
+}
+
 void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *out)
 {
     JoinType op = right->operand ? g->b->rels[__builtin_ctzll(right->set)].op : JOIN_INNER;
     double both = left->cost + right->cost;
-    bool mirrored = op == JOIN_INNER || op == JOIN_LEFT || op == JOIN_SEMI || op == JOIN_ANTI;
+    bool is_settled = false;
     bool is_symmetric = !right->operand && !left->operand && op == JOIN_INNER;
 
     if (paths_are_forced(g->b->o))
@@ -433,18 +470,7 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     out->left = NULL;
     out->set = left->set | right->set;
     if (graph_has_equality(g, left, right)) {
-        double pairs = pairs_met(g, left, right, out->rows);
-        const BlockRel *rel = &g->b->rels[__builtin_ctzll(right->set)];
-        double left_matched = op == JOIN_INNER || op == JOIN_SEMI ? pairs : INFINITY;
-        double right_matched = right->operand ? left->rows * MAX(rel->matches, rel->tested) : pairs;
-
-        both += (pairs - out->rows) * COST_PAIR;
-        offer(out, left, right, JOIN_HASH, false,
-              both + hash_cost(g, right->rows, left, left_matched) + collecting_penalty(g, right));
-        if (mirrored)
-            offer(out, left, right, JOIN_HASH, true,
-                  both + hash_cost(g, left->rows, right, right_matched) +
-                      collecting_penalty(g, left) + mirroring_penalty(g, left, right));
+        is_settled = offer_hash_joins(g, left, right, both, out);
     } else {
         both += left->rows * right->rows * COST_NESTED_PAIR;
         offer(out, left, right, JOIN_NESTED_LOOP, false,
@@ -453,9 +479,9 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
             offer(out, right, left, JOIN_NESTED_LOOP, false,
                   both + left->rows * COST_BUILD_ROW + collecting_penalty(g, left));
     }
-    if (!(right->set & g->paced))
+    if (!is_settled && !(right->set & g->paced))
         lookup_offer(g, left, right, out);
-    if (is_symmetric && !(left->set & g->paced))
+    if (!is_settled && is_symmetric && !(left->set & g->paced))
         lookup_offer(g, right, left, out);
     if (op == JOIN_SEMI)
         lookup_offer_reversed(g, left, right, out);
