@@ -10,10 +10,12 @@
 #include "exec/file_scan.h"
 #include "exec/fragment/fragment_int.h"
 #include "exec/guard.h"
+#include "exec/join/invariant.h"
 #include "exec/node_time.h"
 #include "exec/offload/offload.h"
 #include "exec/set_expand.h"
 #include "exec/window/top_filter.h"
+#include "sql/plan/fallback.h"
 #include "sql/plan/partition.h"
 #include "sql/plan/traits.h"
 
@@ -132,6 +134,18 @@ Status build_node(Query *query, const Plan *plan, Stage *to)
     return error_raise(query->ctx, E_INTERNAL, "plan node %d is unknown", plan->kind);
 }
 
+/* An index join takes its fallback while it runs. */
+static Status build_with_fallback(Query *query, const Plan *plan, Stage *to)
+{
+    const Fallback *fallback = plan_fallback(plan);
+    bool holds;
+
+    if (fallback == NULL || fallback->kind == FALLBACK_HASH_REST)
+        return build_node(query, plan, to);
+    Status st = test_guard(query, plan->kind == PLAN_SCAN ? plan->scan.guard : NULL, &holds);
+    return st == OK && holds ? build_with_invariant(query, plan, to) : st;
+}
+
 /* Costs are those of a node with all below it. */
 static double own_cost(const Plan *plan)
 {
@@ -173,7 +187,8 @@ Status build_plan(Query *query, const Plan *plan, Stage *to)
     bool is_offloaded = false;
     Status st = query->env->gpu == GPU_OFF ? OK : offload_build(query, plan, to, &is_offloaded);
     if (st == OK && !is_offloaded)
-        st = build_node(query, plan, to);
+        st = UNLIKELY(plan->fallback) ? build_with_fallback(query, plan, to)
+                                      : build_node(query, plan, to);
     query->building = above;
     query->consumer = consumer;
     query->counted = above_counted;

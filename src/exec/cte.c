@@ -8,6 +8,7 @@
 #include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"
+#include "exec/join/invariant.h"
 #include "sql/plan/traits.h"
 
 void query_add_cte(Query *query, CteSlot *slot)
@@ -97,9 +98,25 @@ bool query_has_cte_for(const Query *query, const Plan *plan)
 
     for (const CteSlot *slot = query->ctes; slot && !search.is_read; slot = slot->next) {
         search.id = slot->id;
-        search_plan(&search, plan);
+        if (!slot->is_invariant)
+            search_plan(&search, plan);
     }
     return search.is_read;
+}
+
+bool query_reads_cte_on_demand(const Query *query, const Plan *plan)
+{
+    ReaderSearch search = {.query = query};
+
+    search_plan(&search, plan);
+    return search.reads_on_demand;
+}
+
+uint64_t query_cte_rows(const Query *query, uint32_t id)
+{
+    const CteSlot *slot = find_cte(query, id);
+
+    return slot ? slot->rows->rows_count : 0;
 }
 
 static bool is_computed_on_demand(const Query *query, const Plan *plan, const Stage *to)
@@ -126,6 +143,7 @@ Status build_cte(Query *query, const Plan *plan, Stage *to)
     Status st = OK;
     const Plan *definition = plan->children[0];
     CteSlot *slot = scope_new(query->scope, CteSlot);
+    RowStore *kept;
 
     slot->id = plan->cte.id;
     slot->rows = scope_new(query->scope, RowStore);
@@ -135,7 +153,11 @@ Status build_cte(Query *query, const Plan *plan, Stage *to)
         TRY(build_plan(query, plan->children[1], to));
         return build_plan(query, definition, store_stage_new(query, slot->rows));
     }
-    if (is_computed_on_demand(query, plan, to)) {
+    TRY(invariant_rows(query, definition, &kept));
+    if (kept) {
+        slot->rows = kept;
+        slot->is_invariant = true;
+    } else if (is_computed_on_demand(query, plan, to)) {
         TRY(producer_new_part(query, query->scope, definition, row_store_sink(slot->rows),
                               &slot->producer));
         query->workers_max = 1; /* a subquery in any worker could be a reader */

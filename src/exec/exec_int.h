@@ -34,6 +34,7 @@ struct Worker {
     Pipeline *pipeline;   /* being run */
     const Gate *gathered; /* the gate that keeps this worker's output for the caller, or NULL */
     void *gathered_in;    /* the gate's, for the morsel */
+    uint64_t rows_read;   /* from sources, with those that a scan's filters dropped */
     Ctx own_ctx;          /* of all but worker 0 */
 };
 
@@ -80,8 +81,9 @@ struct Query {
     struct Ordered *ordered;         /* of the gate that workers are running up to, or NULL */
     uint64_t rows_modified;
     _Atomic uint64_t spilled_bytes; /* before compression */
-    Mutex lock;                     /* of the two below, which any worker may add to */
+    Mutex lock;                     /* of the three below, which any worker may add to */
     SharedSubquery *subqueries;
+    struct Invariant *invariants;     /* see join/invariant.h */
     struct VirtualRows *virtual_rows; /* of system views, for subqueries that run again and again */
     _Atomic bool failed;              /* a worker met an error: the others stop */
 };

@@ -80,6 +80,7 @@ static ALWAYS_INLINE Status push_batch(Worker *worker, Pipeline *pipeline, bool 
     TRY(source->ops->next(worker, source, pipeline->states[worker->id], &batch));
     if (batch.rows_count == 0)
         return OK;
+    worker->rows_read += batch.rows_count;
     TRY(budget_spend(worker->ctx, worker->query->budget, BUDGET_OF_LOOKUP + batch.rows_count));
     TRY(stage_push(worker, pipeline->first, &batch));
     if (source->single_batch)

@@ -385,6 +385,7 @@ static Status range_next(Worker *worker, Source *source UNUSED, void *arg, Batch
         TRY(table_scan_next(worker->ctx, state->scan, out));
         if (out->rows_count == 0)
             break;
+        worker->rows_read += out->rows_count;
         TRY(budget_spend(worker->ctx, worker->query->budget, out->rows_count));
         TRY(filter_batch(worker, state, out));
         if (out->rows_count)

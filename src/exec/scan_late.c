@@ -151,6 +151,7 @@ static Status late_next(Worker *worker, Source *source, void *arg, Batch *out)
         TRY(table_scan_next(worker->ctx, state->scan, &early));
         if (early.rows_count == 0)
             break;
+        worker->rows_read += early.rows_count;
         TRY(budget_spend(worker->ctx, worker->query->budget, early.rows_count));
         scan_count_usage(worker->query, &self->plan->scan, 0, early.rows_count);
         for (uint32_t i = 0; i < self->early_count; i++)

@@ -93,6 +93,7 @@ static PlannerSettings planner_settings(const Session *session)
         .refuses_policies = !settings_bool(settings, SETTING_ROW_SECURITY),
         .reads_past = session->plans_past,
         .verifies = settings_bool(settings, SETTING_VERIFY_PLANS),
+        .underestimates = settings_bool(settings, SETTING_UNDERESTIMATE_FILTERS),
         .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
 }
 
@@ -115,7 +116,8 @@ void session_check_names(Session *session)
     uint32_t words[4 + SEARCH_PATH_MAX] = {
         session->role, settings.join_collapse_limit,
         settings.as_written | settings.refuses_policies << 1 | settings.verifies << 2 |
-            settings.reads_past << 3 | session->info.is_postgres_18 << 4 | settings.fast_paths << 5,
+            settings.reads_past << 3 | session->info.is_postgres_18 << 4 |
+            settings.fast_paths << 5 | settings.underestimates << 7,
         (uint32_t)settings.fragment_rows};
     StrMap *epochs = session->nested.epochs;
 

@@ -18,6 +18,7 @@ typedef struct PlannerSettings {
     bool verifies;                /* the plan is checked after every rewrite */
     bool refuses_policies;        /* row_security is off */
     bool reads_past;              /* dbaspot.read_timestamp is in force */
+    bool underestimates;          /* dbaspot.underestimate_filters */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */
 } PlannerSettings;
 

@@ -7,6 +7,7 @@
 
 #include "base/scratch.h"
 #include "base/select.h"
+#include "exec/eval/own_error.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/exchange.h"
 #include "types/array.h"
@@ -429,6 +430,18 @@ done:
     return st;
 }
 
+static Status run_unless_failing(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = eval_run(worker, eval->args[0], in, out);
+
+    if (!eval_is_own_error(st))
+        return st;
+    error_clear(worker->ctx);
+    eval_result_const(worker, eval, NULL);
+    *out = &eval->result;
+    return OK;
+}
+
 Status eval_init_func(Worker *worker, Eval *eval)
 {
     const FuncInfo *info = eval->expr->func.info;
@@ -443,6 +456,10 @@ Status eval_init_func(Worker *worker, Eval *eval)
     }
     if (expr_is_map_elements(eval->expr)) {
         eval->fn = run_map_elements;
+        return OK;
+    }
+    if (expr_is_unless_failing(eval->expr)) {
+        eval->fn = run_unless_failing;
         return OK;
     }
     if (info->kernel == NULL)

@@ -10,6 +10,7 @@
 
 #include "exec/cte.h"
 #include "exec/fast_paths.h"
+#include "exec/join/invariant.h"
 #include "exec/join/look_ahead.h"
 #include "exec/join/memo.h"
 #include "func/datum_kernel.h"
@@ -94,6 +95,7 @@ void shared_subqueries_close(void *arg)
 {
     Query *query = arg;
 
+    invariants_close(query);
     while (query->subqueries) {
         SharedSubquery *closed = query->subqueries;
         query->subqueries = closed->next;
@@ -345,8 +347,7 @@ static void set_row(Worker *worker, Eval *eval, uint32_t row, const Datum *datum
     bitmap_clear(eval->validity, row);
 }
 
-/* Converts the compared columns of either side in place: integers of different widths are hashed as
- * bigint. */
+/* Converts the compared columns of either side in place, to the types in which they are hashed. */
 static Status widen_keys(Worker *worker, Scope *scope, const Eval *eval, Batch *keys)
 {
     Status st = OK;
@@ -354,9 +355,10 @@ static Status widen_keys(Worker *worker, Scope *scope, const Eval *eval, Batch *
     for (uint32_t i = 0; i < keys->columns_count; i++) {
         const OperatorInfo *op = eval->expr->subquery.compare[i];
         Vector v = keys->columns[i];
-        if (op->left != op->right && v.type.oid != OID_INT8)
+        Oid type = equality_hash_type(op);
+        if (op->left != op->right && v.type.oid != type)
             TRY(cast_vector(worker->ctx, scope, &v, v.form == VECTOR_CONST ? 1 : keys->rows_count,
-                            sql_type(OID_INT8), false, worker->query->env->io, &keys->columns[i]));
+                            sql_type(type), false, worker->query->env->io, &keys->columns[i]));
     }
 done:
     return st;

@@ -90,16 +90,22 @@ done:
 
 // --- the sink -----------------------------------------------------------------------------------
 
+static HashJoin *join_of(Stage *sink)
+{
+    return (HashJoin *)((char *)sink - offsetof(HashJoin, build));
+}
+
 static Status build_open(Worker *worker, Stage *stage, void **out)
 {
     Status st = OK;
-    HashJoin *self = (HashJoin *)((char *)stage - offsetof(HashJoin, build));
-    BuildState *state = scope_new(worker->scope, BuildState);
+    HashJoin *self = join_of(stage);
+    Scope *scope = self->kept_scope ? self->kept_scope : worker->scope;
+    BuildState *state = scope_new(scope, BuildState);
 
     TRY(key_eval_new(worker, self, true, &state->keys));
     state->span = KEY_SPAN_NONE;
-    tuple_buffer_init(&state->tuples, scope_open(worker->scope, "hash build"), &self->table.layout);
-    tuple_buffer_init(&state->nulls, worker->scope, &self->table.layout);
+    tuple_buffer_init(&state->tuples, scope_open(scope, "hash build"), &self->table.layout);
+    tuple_buffer_init(&state->nulls, scope, &self->table.layout);
     state->columns = scope_new_array(worker->scope, Vector, self->table.layout.fields_count + 1);
     state->found = scope_new_scratch(worker->scope, Tuple, BATCH_ROWS_MAX);
     self->table.buffers[worker->id] = &state->tuples;
@@ -128,7 +134,7 @@ done:
 static Status build_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
 {
     Status st = OK;
-    HashJoin *self = (HashJoin *)((char *)stage - offsetof(HashJoin, build));
+    HashJoin *self = join_of(stage);
     BuildState *state = arg;
     KeyEval *keys = &state->keys;
     Batch all = {in->rows_count, self->table.layout.fields_count, state->columns};
@@ -176,6 +182,12 @@ static KeySpan whole_span(const Query *query, const HashJoin *self)
     return span;
 }
 
+static void note_table(HashJoin *self)
+{
+    self->any_null = self->table.null_count > 0;
+    self->any_rows = self->any_null || self->table.count > 0 || hash_join_spilled(self);
+}
+
 static Status make_table(Query *query, HashJoin *self)
 {
     Status st = OK;
@@ -185,8 +197,7 @@ static Status make_table(Query *query, HashJoin *self)
         TRY(hash_spill_end_build(query, self));
     TRY(hash_table_link(query, hash_join_spilled(self) ? self->spill.table_scope : query->scope,
                         &self->table));
-    self->any_null = self->table.null_count > 0;
-    self->any_rows = self->any_null || self->table.count > 0 || hash_join_spilled(self);
+    note_table(self);
 done:
     return st;
 }
@@ -220,40 +231,40 @@ static Expr *cast_key(Scope *scope, Expr *key, SqlType to)
 }
 
 /* Both keys of one physical form. */
-static void align_keys(Query *query, Expr **a, Expr **b)
+static void align_keys(Scope *scope, Expr **a, Expr **b)
 {
     SqlType left = (*a)->type, right = (*b)->type;
     bool scaled =
         left.oid == OID_NUMERIC && right.oid == OID_NUMERIC && type_phys(left) != type_phys(right);
 
     if (scaled) {
-        *a = cast_key(query->scope, *a, sql_type(OID_NUMERIC));
-        *b = cast_key(query->scope, *b, sql_type(OID_NUMERIC));
+        *a = cast_key(scope, *a, sql_type(OID_NUMERIC));
+        *b = cast_key(scope, *b, sql_type(OID_NUMERIC));
         return;
     }
     if (left.oid == right.oid || type_phys(left) == PHYS_STRING)
         return;
     if (type_rank(left.oid) < type_rank(right.oid))
-        *a = cast_key(query->scope, *a, right);
+        *a = cast_key(scope, *a, right);
     else
-        *b = cast_key(query->scope, *b, left);
+        *b = cast_key(scope, *b, left);
 }
 
-static void init_keys(Query *query, HashJoin *self)
+static void init_keys(const Query *query, Scope *scope, HashJoin *self)
 {
     const JoinPlan *join = &self->plan->join;
     uint32_t fields = self->build_plan->columns_count;
-    SqlType *types = scope_new_array(query->scope, SqlType, fields + join->left_keys.count + 1);
+    SqlType *types = scope_new_array(scope, SqlType, fields + join->left_keys.count + 1);
 
     self->keys_count = join->left_keys.count;
-    self->build_keys = scope_new_array(query->scope, Expr *, self->keys_count);
-    self->probe_keys = scope_new_array(query->scope, Expr *, self->keys_count);
-    self->key_fields = scope_new_array(query->scope, uint32_t, self->keys_count);
+    self->build_keys = scope_new_array(scope, Expr *, self->keys_count);
+    self->probe_keys = scope_new_array(scope, Expr *, self->keys_count);
+    self->key_fields = scope_new_array(scope, uint32_t, self->keys_count);
     for (uint32_t i = 0; i < fields; i++)
         types[i] = self->build_plan->columns[i].type;
     for (uint32_t i = 0; i < self->keys_count; i++) {
         Expr *left = join->left_keys.data[i], *right = join->right_keys.data[i];
-        align_keys(query, &left, &right);
+        align_keys(scope, &left, &right);
         Expr *build = self->build_left ? left : right;
         self->build_keys[i] = build;
         self->probe_keys[i] = self->build_left ? right : left;
@@ -264,7 +275,7 @@ static void init_keys(Query *query, HashJoin *self)
         self->key_fields[i] = fields;
         types[fields++] = build->type;
     }
-    tuple_layout_init(&self->table.layout, query->scope, types, fields, BUILD_HEADER_BYTES, 0);
+    tuple_layout_init(&self->table.layout, scope, types, fields, BUILD_HEADER_BYTES, 0);
     self->table.key_field = self->key_fields[0];
     self->table.has_more_keys = self->keys_count > 1;
     self->table.probes = self->probe_plan->rows_estimate;
@@ -327,32 +338,49 @@ static Status complete_build_side(Query *query, void *arg)
     return st;
 }
 
-Status build_hash_join(Query *query, const Plan *plan, Stage *to)
+static HashJoin *join_new(const Query *query, Scope *scope, const Plan *plan)
 {
-    Status st = OK;
-    HashJoin *self = scope_new(query->scope, HashJoin);
+    HashJoin *self = scope_new(scope, HashJoin);
 
     self->plan = plan;
     init_kind(self);
-    init_keys(query, self);
-    self->condition = join_condition(query->scope, plan);
+    init_keys(query, scope, self);
+    self->condition = join_condition(scope, plan);
     self->table.buffers_count = query->workers_max;
-    self->table.buffers = scope_new_array(query->scope, TupleBuffer *, query->workers_max);
-    self->table.nulls = scope_new_array(query->scope, TupleBuffer *, query->workers_max);
+    self->table.buffers = scope_new_array(scope, TupleBuffer *, query->workers_max);
+    self->table.nulls = scope_new_array(scope, TupleBuffer *, query->workers_max);
     self->null_simple = self->null_aware && self->keys_count == 1 && plan->join.residual.count == 0;
+    self->rest = (Source){.ops = &hash_rest_ops, .cheap = true};
+    return self;
+}
+
+static Status build_probe_side(Query *query, HashJoin *self, Stage *to)
+{
+    join_filter_register(query, self);
+    return build_plan(query, self->probe_plan,
+                      stage_init(query, &self->probe, &hash_probe_ops, to, false));
+}
+
+Stage *hash_join_sink(Query *query, const Plan *plan)
+{
+    HashJoin *self = join_new(query, query->scope, plan);
+
     if (can_spill(query, self))
         hash_spill_init(query, self);
-    self->rest = (Source){.ops = &hash_rest_ops, .cheap = true};
-    TRY(build_plan(query, self->build_plan,
-                   stage_init(query, &self->build, &hash_build_ops, NULL, false)));
+    return stage_init(query, &self->build, &hash_build_ops, NULL, false);
+}
+
+Status hash_join_add_probe(Query *query, Stage *sink, Stage *to)
+{
+    Status st = OK;
+    HashJoin *self = join_of(sink);
     ProbeSteps *steps = scope_new(query->scope, ProbeSteps);
     Step **link = query->steps_end;
+
     query_add_step(query, complete_build_side, steps);
     steps->join = self;
     steps->completion = *link;
-    join_filter_register(query, self);
-    TRY(build_plan(query, self->probe_plan,
-                   stage_init(query, &self->probe, &hash_probe_ops, to, false)));
+    TRY(build_probe_side(query, self, to));
     steps->behind = query->steps_end;
     if (self->spill.workers)
         query_add_step(query, hash_join_replay, self);
@@ -360,4 +388,47 @@ Status build_hash_join(Query *query, const Plan *plan, Stage *to)
         pipeline_add(query, &self->rest, to);
 done:
     return st;
+}
+
+Status build_hash_join(Query *query, const Plan *plan, Stage *to)
+{
+    Stage *sink = hash_join_sink(query, plan);
+    Status st = build_plan(query, join_of(sink)->build_plan, sink);
+
+    return st == OK ? hash_join_add_probe(query, sink, to) : st;
+}
+
+// --- tables that are kept
+// -------------------------------------------------------------------------
+
+Stage *hash_join_kept_sink(Query *query, Scope *scope, const Plan *plan)
+{
+    HashJoin *self = join_new(query, scope, plan);
+
+    ASSERT(query->workers_max == 1 && !self->mark_build);
+    self->kept_scope = scope;
+    return stage_init(query, &self->build, &hash_build_ops, NULL, false);
+}
+
+Status hash_join_kept_table(Query *query, Stage *sink, const HashTable **out)
+{
+    Status st = OK;
+    HashJoin *self = join_of(sink);
+
+    self->table.span = whole_span(query, self);
+    TRY(hash_table_link(query, self->kept_scope, &self->table));
+    hash_table_reverse_chains(&self->table);
+    *out = &self->table;
+done:
+    return st;
+}
+
+Status build_kept_hash_join(Query *query, const Plan *plan, const HashTable *table, Stage *to)
+{
+    HashJoin *self = join_new(query, query->scope, plan);
+
+    self->table = *table;
+    self->leaves_chains = plan->join.type == JOIN_INNER && query->workers_max == 1;
+    note_table(self);
+    return build_probe_side(query, self, to);
 }

@@ -26,6 +26,7 @@ typedef struct HashJoin {
     bool null_simple;        /* … which follows from these two: */
     bool any_rows, any_null; /* on the build side, all of it */
     bool single;
+    bool leaves_chains; /* before their end, when a LIMIT has its rows */
     /* Only build rows come out, and they are few: the probe ends when each has a match. */
     bool ends_early;
     _Atomic uint64_t unmatched;
@@ -34,6 +35,7 @@ typedef struct HashJoin {
     uint32_t *key_fields;            /* where the build's keys lie in its tuples */
     bool notes_span;                 /* of the first key */
     Expr *condition;                 /* all conjuncts: for unknown answers */
+    Scope *kept_scope;               /* of a table that outlives the query; else NULL */
     HashTable table;
     HashSpill spill;
 } HashJoin;
@@ -62,6 +64,18 @@ static inline bool hash_join_builds_left(const Plan *plan)
     return plan->join.build_left && type != JOIN_MARK && type != JOIN_ANTI_NULL &&
            type != JOIN_SINGLE;
 }
+
+/* A join in two halves, for a caller that pushes the build side's rows itself. The first returns
+   the stage that takes them. The second adds the steps that follow when they have all come. */
+Stage *hash_join_sink(Query *query, const Plan *plan);
+Status hash_join_add_probe(Query *query, Stage *sink, Stage *to);
+
+/* The same for a table that stays in `scope`, for other queries to probe. It never spills, and rows
+   with equal keys are found in the order in which they came. REQUIRES: the query has one worker,
+   and the join does not mark its build side. */
+Stage *hash_join_kept_sink(Query *query, Scope *scope, const Plan *plan);
+Status hash_join_kept_table(Query *query, Stage *sink, const HashTable **out);
+Status build_kept_hash_join(Query *query, const Plan *plan, const HashTable *table, Stage *to);
 
 /* One of these stages is a probe whose result no further row can change. */
 bool hash_probe_is_done(const Stage *stages);

@@ -327,7 +327,7 @@ static Status walk_chains(ProbeState *state, const Batch *in)
     bool leave = one_is_enough(state);
     bool eager = leave && state->residual == NULL && !state->self->mark_build;
 
-    while (active) {
+    while (active && !(state->self->leaves_chains && pipeline_stops(state->worker->pipeline))) {
         TRY(ctx_check_cancel(state->worker->ctx));
         uint32_t count = compare_round(state, active);
         for (uint32_t i = 0; eager && i < count; i++)

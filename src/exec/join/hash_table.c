@@ -239,6 +239,7 @@ static Status make_buckets(Query *query, Scope *scope, Linking *linking)
         buckets = values + 1;
     TRY(hash_slots_alloc(query->ctx, scope, buckets, &memory));
     table->buckets = (_Atomic uint64_t *)memory;
+    table->buckets_count = buckets;
     table->mask = table->dense ? UINT64_MAX : buckets - 1;
 done:
     return st;
@@ -278,4 +279,21 @@ Status hash_table_link(Query *query, Scope *scope, HashTable *table)
         note_present(table);
 done:
     return st;
+}
+
+void hash_table_reverse_chains(HashTable *table)
+{
+    for (uint64_t i = 0; i < table->buckets_count && !table->is_unique; i++) {
+        uint64_t bucket = atomic_load_explicit(&table->buckets[i], memory_order_relaxed);
+        Tuple reversed = NULL, tuple = (Tuple)(uintptr_t)(bucket & HASH_ADDRESS_MASK);
+        while (tuple) {
+            Tuple next = build_tuple(tuple)->next;
+            build_tuple(tuple)->next = reversed;
+            reversed = tuple;
+            tuple = next;
+        }
+        atomic_store_explicit(&table->buckets[i],
+                              (bucket & ~HASH_ADDRESS_MASK) | (uint64_t)(uintptr_t)reversed,
+                              memory_order_relaxed);
+    }
 }

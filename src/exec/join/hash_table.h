@@ -23,7 +23,7 @@ typedef struct BuildTuple {
 typedef struct HashTable {
     TupleLayout layout;
     _Atomic uint64_t *buckets;
-    uint64_t mask;
+    uint64_t buckets_count, mask;
     uint64_t count;      /* in the chains */
     uint64_t null_count; /* with a NULL key, in no chain */
     double probes;       /* expected */
@@ -41,6 +41,8 @@ typedef struct HashTable {
 
 /* Links all tuples of the buffers; the buckets lie in `scope`. In the calling thread. */
 Status hash_table_link(Query *query, Scope *scope, HashTable *table);
+/* After one thread has linked the table, this puts each chain in the order in which it came. */
+void hash_table_reverse_chains(HashTable *table);
 /* What stands for the hashes of these keys in a dense table. */
 void hash_table_places(const HashTable *table, const Vector *keys, uint32_t rows, uint64_t *out);
 

@@ -4,9 +4,13 @@
 // columns and fetched together: by the full key, or through ranges of the table or an index. Pairs
 // are tested against the scan's filters and the join's conditions.
 #include "exec/builders.h"
+#include "exec/demand/pace.h"
+#include "exec/fast_paths.h"
 #include "exec/index/key_cursor.h"
+#include "exec/join/hash_join.h"
 #include "exec/join/join.h"
 #include "exec/limit.h"
+#include "sql/plan/fallback.h"
 
 /* Keys that a semijoin fetches for a row before it checks for a match. */
 #define SEMI_FIRST_KEYS 4u
@@ -16,6 +20,10 @@ typedef struct IndexJoin {
     const Plan *plan;
     const Plan *scan; /* the right side */
     const Snapshot *snapshot;
+    /* With a fallback: the hash join that takes the left rows beyond the first `lookups_max`. */
+    Stage *hash_sink;
+    uint64_t lookups_max;
+    _Atomic uint64_t left_rows;
 } IndexJoin;
 
 typedef struct IndexState {
@@ -219,10 +227,9 @@ done:
     return st;
 }
 
-static Status index_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
+static Status look_up(Worker *worker, Stage *stage, IndexState *state, const Batch *in)
 {
     Status st = OK;
-    IndexState *state = arg;
     const Plan *plan = state->self->plan;
     bool left_only = join_is_left_only(plan->join.type);
     /* A single join must see a second match. */
@@ -248,7 +255,24 @@ done:
     return st;
 }
 
+static Status index_push(Worker *worker, Stage *stage, void *state, const Batch *in)
+{
+    IndexJoin *self = (IndexJoin *)stage;
+
+    if (self->hash_sink && (self->left_rows += in->rows_count) > self->lookups_max)
+        return stage_push(worker, self->hash_sink, in);
+    return look_up(worker, stage, state, in);
+}
+
 static const StageOps index_ops = {.name = "index join", .open = index_open, .push = index_push};
+
+/* The hash join reads the whole left side before it gives a row. */
+static bool may_hash(const Query *query, const Fallback *fallback, const Stage *to)
+{
+    return fallback && fallback->kind == FALLBACK_HASH_REST && !query->budget && !query->outer &&
+           !query->producer && !query->row_by_row && !query->below_limit &&
+           query_has_fast_paths(query) && !pace_may_end_early(query, to);
+}
 
 Status build_index_join(Query *query, const Plan *plan, Stage *to)
 {
@@ -265,6 +289,15 @@ Status build_index_join(Query *query, const Plan *plan, Stage *to)
     self->plan = plan;
     self->scan = right;
     self->snapshot = scan_snapshot(query, right);
-    return build_plan(query, plan->children[0],
-                      stage_init(query, &self->stage, &index_ops, to, false));
+    Stage *entry = stage_init(query, &self->stage, &index_ops, to, false);
+    const Fallback *fallback = plan_fallback(plan);
+    if (may_hash(query, fallback, to)) {
+        self->hash_sink = hash_join_sink(query, fallback->join);
+        self->lookups_max = (uint64_t)fallback->patience;
+    }
+    st = build_plan(query, plan->children[0], entry);
+    if (st != OK || self->hash_sink == NULL)
+        return st;
+    return hash_join_add_probe(query, self->hash_sink,
+                               join_trim_columns(query, fallback->join, plan, to));
 }

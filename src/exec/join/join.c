@@ -71,6 +71,30 @@ Status join_emit_marked(Worker *worker, const Stage *stage, const Plan *plan, co
     }
 }
 
+typedef struct Trim {
+    Stage stage;
+    uint32_t columns_count;
+} Trim;
+
+static Status trim_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
+{
+    Batch out = *in;
+
+    out.columns_count = ((const Trim *)stage)->columns_count;
+    return stage_push(worker, stage->next, &out);
+}
+
+static const StageOps trim_ops = {.name = "trim", .push = trim_push};
+
+Stage *join_trim_columns(Query *query, const Plan *join, const Plan *plan, Stage *to)
+{
+    if (join->columns_count == plan->columns_count)
+        return to;
+    Trim *self = scope_new(query->scope, Trim);
+    self->columns_count = plan->columns_count;
+    return stage_init(query, &self->stage, &trim_ops, to, false);
+}
+
 Status build_join(Query *query, const Plan *plan, Stage *to)
 {
     if (plan->join.dependent)

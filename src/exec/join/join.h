@@ -31,6 +31,9 @@ Expr *join_condition(Scope *scope, const Plan *plan);
    unknown. Pushes to the stage behind `stage`. */
 Status join_emit_marked(Worker *worker, const Stage *stage, const Plan *plan, const Batch *left,
                         const uint8_t *marks);
+/* The stage for the rows of a join that stands in for `plan`. It drops the columns behind those of
+   the plan, if there are any. */
+Stage *join_trim_columns(Query *query, const Plan *join, const Plan *plan, Stage *to);
 /* 21000: a scalar subquery gave two rows. */
 Status join_single_violation(Ctx *ctx);
 

@@ -455,6 +455,7 @@ Plan *bind_with_wrap(Binder *b, Level *level, const AstWith *with, Plan *plan)
         wrap->children[1] = plan;
         wrap->cte.id = cte->id;
         wrap->cte.name = bind_c(b, cte->name);
+        wrap->cte.may_inline = cte->refs.count > 1 && !must_stay(b, cte);
         wrap->cte.unread = cte->refs.count == 0;
         plan = wrap;
     }

@@ -96,13 +96,6 @@ static void visit_cte(Walk *walk, Plan *with)
     visit(walk, with->children[0], true);
 }
 
-/* Other nodes take their children's columns by position. */
-static bool names_its_inputs(PlanKind kind)
-{
-    return kind == PLAN_FILTER || kind == PLAN_PROJECT || kind == PLAN_JOIN ||
-           kind == PLAN_AGGREGATE || kind == PLAN_SORT || kind == PLAN_LIMIT || kind == PLAN_WINDOW;
-}
-
 static void visit(Walk *walk, Plan *plan, bool uses_all)
 {
     for (uint32_t i = 0; uses_all && i < plan->columns_count; i++)
@@ -127,7 +120,7 @@ static void visit(Walk *walk, Plan *plan, bool uses_all)
     }
     for (int i = 1; i >= 0; i--) { /* a lateral right side uses columns of the left */
         if (plan->children[i])
-            visit(walk, plan->children[i], !names_its_inputs(plan->kind));
+            visit(walk, plan->children[i], !plan_names_its_inputs(plan));
     }
 }
 

@@ -4,6 +4,7 @@
 // has conditions on one and the same column, "one of these holds" becomes a condition of the common
 // plan. The readers keep theirs. Done before conditions are pushed down, so that it goes as far as
 // any other; the users of a common plan come before it, since they may be common plans themselves.
+// Those that cte_inline.c has copied into their readers are gone by then.
 #include "sql/optimise/cte_filter.h"
 
 /* A condition on its way down: on which column it is, and under what name that is known here. */

@@ -52,6 +52,17 @@ static Expr *in_type(Optimiser *o, Expr *expr, SqlType type)
     return cast;
 }
 
+bool join_key_types(Optimiser *o, Expr **a, Expr **b)
+{
+    SqlType type = common_type((*a)->type, (*b)->type);
+
+    if (type.oid == OID_INVALID)
+        return false;
+    *a = in_type(o, *a, type);
+    *b = in_type(o, *b, type);
+    return true;
+}
+
 /* The side is made of `own` columns and, maybe, of enclosing queries' ones. */
 static bool is_side(const JoinSides *s, const Expr *expr, const IdSet *own, const IdSet *other)
 {
@@ -81,8 +92,7 @@ static bool as_key(JoinSides *s, Plan *join, Expr *condition, bool *null_safe)
     if (!distinct && predicate_compare(condition) != COMPARE_EQ)
         return false;
     Expr *a = condition->args[0], *b = condition->args[1];
-    SqlType type = common_type(a->type, b->type);
-    if (type.oid == OID_INVALID || expr_is_volatile(condition) || expr_has_subquery(condition))
+    if (expr_is_volatile(condition) || expr_has_subquery(condition))
         return false;
     if (is_side(s, a, &s->right, &s->left) && is_side(s, b, &s->left, &s->right)) {
         Expr *swap = a;
@@ -92,9 +102,11 @@ static bool as_key(JoinSides *s, Plan *join, Expr *condition, bool *null_safe)
                !(is_side(s, a, &s->left, &s->right) || is_constant_operand(s, join, a))) {
         return false;
     }
+    if (!join_key_types(s->o, &a, &b))
+        return false;
     *null_safe = distinct;
-    array_push(s->o->scope, &join->join.left_keys, in_type(s->o, a, type));
-    array_push(s->o->scope, &join->join.right_keys, in_type(s->o, b, type));
+    array_push(s->o->scope, &join->join.left_keys, a);
+    array_push(s->o->scope, &join->join.right_keys, b);
     return true;
 }
 

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Numeric arithmetic is moved because it costs more than carrying its result, and it cannot fail on
-// a row that has no match, short of values with 131,072 digits. An operand with a subquery is moved
+// a row that has no match, short of values with 131,072 digits. A call that builds a value is
+// moved too, without its errors. An operand with a subquery is moved
 // only to become a hash key, and keeps the guards of its own side. See join_operands.h.
 #include "sql/optimise/join_operands.h"
 
+#include "sql/optimise/distribute/distribute.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/traits.h"
 
 #include <math.h>
 
@@ -37,32 +40,6 @@ static Expr *add_column(Optimiser *o, Plan **slot, Expr *value)
     return plan_column_expr(o->scope, added);
 }
 
-void join_precompute_operands(Optimiser *o, Plan *join)
-{
-    Plan **small =
-        &join->children[join->children[1]->rows_estimate < join->children[0]->rows_estimate];
-    ExprList *conditions = &join->join.conditions;
-
-    if (join->join.type != JOIN_INNER || join->join.dependent || paths_are_off(o) ||
-        o->env->planner.as_written ||
-        (!paths_are_forced(o) && join->rows_estimate < (*small)->rows_estimate * PAIRS_PER_ROW_MIN))
-        return;
-    for (uint32_t i = 0; i < 2 * conditions->count; i++) {
-        Expr **condition = &conditions->data[i / 2];
-        if ((*condition)->kind != EXPR_FUNC || (*condition)->args_count != 2 ||
-            expr_has_subquery(*condition))
-            continue;
-        Expr *operand = (*condition)->args[i % 2];
-        if (operand->kind != EXPR_FUNC || !is_arithmetic(operand))
-            continue;
-        IdSet own = idset_of_plan(o->scope, *small), used = idset_of_expr(o->scope, operand);
-        if (!idset_within(&used, &own) || !idset_overlaps(&used, &own))
-            continue;
-        *condition = expr_copy(o->scope, *condition);
-        (*condition)->args[i % 2] = add_column(o, small, operand);
-    }
-}
-
 /* How many pairs of rows meet on the equalities that are hash keys as they stand. */
 static double pairs_on_plain_keys(Optimiser *o, const Plan *join, const IdSet *right)
 {
@@ -81,6 +58,58 @@ static double pairs_on_plain_keys(Optimiser *o, const Plan *join, const IdSet *r
         has_key = true;
     }
     return has_key && !paths_are_forced(o) ? pairs : INFINITY;
+}
+
+/* A call that makes a range, a text or another value of varying length. */
+static bool builds_value(Optimiser *o, Expr *operand)
+{
+    return type_phys(operand->type) == PHYS_STRING && !expr_is_volatile(operand) &&
+           !expr_traits(operand).has_routine && !expr_runs_model(operand) &&
+           (!o->may_change_settings || expr_is_immutable(operand)) && !distribute_is_needed(o);
+}
+
+/* If the call fails for a row, each pair computes it again, and only a pair raises the error. */
+static Expr *add_fallible_column(Optimiser *o, Plan **side, Expr *operand)
+{
+    Expr *either = expr_new(o->scope, EXPR_COALESCE, operand->type, 2);
+
+    either->args[0] = add_column(o, side, expr_unless_failing(o->scope, operand));
+    either->args[1] = operand;
+    return either;
+}
+
+void join_precompute_operands(Optimiser *o, Plan *join)
+{
+    bool is_right = join->children[1]->rows_estimate < join->children[0]->rows_estimate;
+    Plan **small = &join->children[is_right];
+    ExprList *conditions = &join->join.conditions;
+    double pairs_min = paths_are_forced(o) ? 0 : (*small)->rows_estimate * PAIRS_PER_ROW_MIN;
+
+    if (join->join.dependent || paths_are_off(o) || o->env->planner.as_written)
+        return;
+    for (uint32_t i = 0; i < 2 * conditions->count; i++) {
+        Expr **condition = &conditions->data[i / 2];
+        if ((*condition)->kind != EXPR_FUNC || (*condition)->args_count != 2 ||
+            (*condition)->args[i % 2]->kind != EXPR_FUNC || expr_has_subquery(*condition))
+            continue;
+        Expr *operand = (*condition)->args[i % 2], *column = NULL;
+        IdSet own = idset_of_plan(o->scope, *small), used = idset_of_expr(o->scope, operand);
+        if (!idset_within(&used, &own) || !idset_overlaps(&used, &own))
+            continue;
+        IdSet right = idset_of_plan(o->scope, join->children[1]);
+        if (is_arithmetic(operand)) {
+            if (join->join.type == JOIN_INNER && join->rows_estimate >= pairs_min)
+                column = add_column(o, small, operand);
+        } else if (predicate_compare(*condition) != COMPARE_EQ && builds_value(o, operand) &&
+                   join->children[!is_right]->rows_estimate >= pairs_min &&
+                   pairs_on_plain_keys(o, join, &right) >= pairs_min) {
+            column = add_fallible_column(o, small, operand);
+        }
+        if (column == NULL)
+            continue;
+        *condition = expr_copy(o->scope, *condition);
+        (*condition)->args[i % 2] = column;
+    }
 }
 
 /* The only side whose columns the operand reads; -1: none or both. */

@@ -73,6 +73,8 @@ typedef struct JoinChoice {
 void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *best);
 void lookup_offer_reversed(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
                            JoinNode *best);
+/* What an index join pays for each look-up, on top of the cost of its path. */
+double lookup_jump_cost(Optimiser *o, const Plan *scan);
 /* Completes the plan of such a join, which has its children and its type. */
 void lookup_plan(const JoinGraph *g, const JoinNode *node, Plan *join);
 

@@ -5,8 +5,10 @@
 #include "catalog/property/stale.h"
 #include "sql/optimise/cte_columns.h"
 #include "sql/optimise/cte_filter.h"
+#include "sql/optimise/cte_inline.h"
 #include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/duplicates.h"
+#include "sql/optimise/fallback/fallbacks.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/locking/locking.h"
 #include "sql/optimise/old_snapshot.h"
@@ -14,6 +16,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/nearest.h"
 #include "sql/optimise/unread.h"
+#include "sql/optimise/unused_joins.h"
 #include "sql/plan/denied_call.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
@@ -37,7 +40,7 @@ typedef struct Survey {
     Optimiser *optimiser;
     uint32_t depth;
     uint32_t cte_max;
-    bool has_limit, has_subquery;
+    bool has_limit, has_subquery, has_outer_join;
     bool needs_guards; /* a node other than the top one computes what a CASE may have to guard */
     Status status;
 } Survey;
@@ -75,6 +78,7 @@ static void survey_plan(Survey *s, Plan *plan)
     s->needs_guards |= s->depth > 1 && guarded_columns_may_come_from(plan);
     s->has_limit |= plan->kind == PLAN_LIMIT;
     s->has_subquery |= plan->kind == PLAN_JOIN && plan->join.dependent;
+    s->has_outer_join |= plan->kind == PLAN_JOIN && plan->join.type != JOIN_INNER;
     if (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE)
         s->cte_max = MAX(s->cte_max, plan->cte.id);
     plan_each_expr(plan, survey_expr, s);
@@ -417,9 +421,15 @@ static Status rewrite_logical(Optimiser *o)
         TRY(unnest(o, slot));
         TRY(verify_step(o, "unnesting"));
     }
+    if (o->has_outer_join && !o->env->planner.as_written && !paths_are_off(o)) {
+        drop_unused_joins(o, *slot);
+        TRY(verify_step(o, "removing unused joins"));
+    }
     if (o->cte_next == 1)
         return OK;
     if (!o->env->planner.as_written && !paths_are_off(o)) {
+        cte_inline(o, slot);
+        TRY(verify_step(o, "inlining WITH"));
         TRY(cte_filter(o, slot));
         TRY(verify_step(o, "pushing conditions into WITH"));
     }
@@ -457,6 +467,8 @@ static Status plan_statement(Optimiser *o, uint32_t first_rows)
     TRY(survey.status);
     o->cte_next = survey.cte_max + 1;
     o->has_limit = survey.has_limit;
+    o->has_outer_join = survey.has_outer_join;
+    o->has_subquery = survey.has_subquery;
     o->may_change_settings = survey.has_subquery && plan_may_change_settings(o->statement->plan);
     if (survey.needs_guards)
         guarded_columns_expand(o);
@@ -466,6 +478,21 @@ static Status plan_statement(Optimiser *o, uint32_t first_rows)
     TRY(plan_query(o, &o->statement->plan, &none, true, first_rows));
 done:
     return st;
+}
+
+static void add_fallbacks(Optimiser *o)
+{
+    PlannedStatement *statement = o->statement;
+
+    if (o->env->planner.as_written || paths_are_off(o))
+        return;
+    if (statement->joins_tried && (!statement->is_small || paths_are_forced(o)))
+        fallbacks_for_index_joins(o, statement->plan);
+    /* A trial may have become a probe, and any WITH may be recursive. */
+    if (o->has_subquery || o->trials || o->cte_next > 1) {
+        o->may_change_settings = plan_may_change_settings(statement->plan);
+        fallbacks_for_invariants(o, statement->plan);
+    }
 }
 
 Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, PlannedStatement *statement)
@@ -519,6 +546,7 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
     statement->is_cheap = !statement->is_short && !o.distributed && !statement->runs_routines &&
                           !paths_are_off(&o) && !env->planner.as_written &&
                           statement->plan->cost < CHEAP_COST_MAX && is_metered(statement->plan);
+    add_fallbacks(&o);
     statement->columns_next = o.column_next;
     plan_note_snapshot(statement, env->catalog, env->snapshot_ts);
     if (o.distributed || statement->runs_routines) /* the router asks at every run */

@@ -43,6 +43,8 @@ typedef struct Optimiser {
     double page_rows;         /* while unnesting: the LIMIT above the node; 0: none */
     bool is_repeated;         /* likewise: the node runs for each outer row or recursive step */
     bool has_limit, may_change_settings; /* of the statement as it was bound */
+    bool has_subquery;                   /* likewise; a LATERAL item counts */
+    bool has_outer_join;                 /* likewise */
     bool has_guards;                     /* some partition is pruned at run time */
     const char *broken; /* the first invariant that a rewrite found broken; NULL: none */
 } Optimiser;
@@ -130,6 +132,8 @@ Status each_subquery(Optimiser *o, Plan *plan, PlanVisit visit);
 
 /* No two rows of the plan agree in these columns (NULLs equal each other). */
 bool plan_is_unique(Optimiser *o, const Plan *plan, const IdSet *columns);
+/* The same for those rows of a table that have no NULL in these columns, by a unique index. */
+bool scan_is_unique_unless_null(const Plan *scan, const IdSet *columns);
 /* At most one row. */
 bool plan_is_single(Optimiser *o, const Plan *plan);
 /* The value is never NULL in the plan's rows. */
@@ -252,6 +256,8 @@ Status push_conditions(Optimiser *o, Plan **plan, const ExprList *conditions);
 Status push_leaf(Optimiser *o, Plan **plan, const ExprList *conditions);
 /* Its children's columns match by position, so they must keep their order. */
 bool plan_is_positional(const Plan *plan);
+/* It reads only those columns of its children that its expressions name, or that it passes on. */
+bool plan_names_its_inputs(const Plan *plan);
 /* The plan with exactly these columns in this order (OPT-1). */
 Plan *plan_shaped(Scope *scope, Plan *plan, const PlanColumn *columns, uint32_t count);
 
@@ -265,6 +271,9 @@ double wanted_rows(const Expr *limit, const Expr *offset);
 bool join_is_three_valued(const Optimiser *o, const JoinPlan *join);
 /* Splits conditions into hash keys and the rest, and settles the method. */
 void join_choose_keys(Optimiser *o, Plan *join);
+
+/* Both sides of an equality in one type, to be hashed. False if they have none. */
+bool join_key_types(Optimiser *o, Expr **a, Expr **b);
 
 // --- the passes in order (optimise.c) ---
 

@@ -20,7 +20,7 @@ static bool position_in(const Plan *scan, uint32_t position, const IdSet *column
     return false;
 }
 
-static bool index_in(const Plan *scan, const Index *index, const IdSet *columns)
+static bool index_in(const Plan *scan, const Index *index, const IdSet *columns, bool ignores_nulls)
 {
     const Table *table = scan->scan.table;
 
@@ -31,7 +31,8 @@ static bool index_in(const Plan *scan, const Index *index, const IdSet *columns)
         while (at < table->columns_count && table->columns[at].id != index->columns[i].column)
             at++;
         if (at == table->columns_count || !position_in(scan, at, columns) ||
-            (!table->columns[at].not_null && !index->nulls_not_distinct && !index->primary))
+            (!ignores_nulls && !table->columns[at].not_null && !index->nulls_not_distinct &&
+             !index->primary))
             return false;
     }
     return index->columns_count > 0 && index_is_readable(index);
@@ -59,8 +60,17 @@ static bool scan_is_unique(Optimiser *o, const Plan *scan, const IdSet *columns)
     for (uint32_t i = 0; i < table->key_columns_count && all; i++)
         all = position_in(scan, table->key_column_at[i], columns);
     for (uint32_t i = 0; i < table->indexes_count && !all; i++)
-        all = index_in(scan, table->indexes[i], columns);
+        all = index_in(scan, table->indexes[i], columns, false);
     return all;
+}
+
+bool scan_is_unique_unless_null(const Plan *scan, const IdSet *columns)
+{
+    for (uint32_t i = 0; i < scan->scan.table->indexes_count; i++) {
+        if (index_in(scan, scan->scan.table->indexes[i], columns, true))
+            return true;
+    }
+    return false;
 }
 
 /* Columns of the child that the projection gives under one of the ids. */

@@ -4,8 +4,10 @@
 // about groups), set operations, sorts; into scans; and what cannot go further is a filter.
 #include "sql/optimise/one_time.h"
 #include "sql/optimise/paths/early.h"
+#include "sql/plan/effects.h"
 #include "sql/plan/leakproof.h"
 #include "sql/plan/row_order.h"
+#include "types/compare.h"
 
 #define BARRIER_GATES_MAX 8u
 
@@ -199,6 +201,73 @@ static void push_own_conditions(LeafPush *p)
     *conditions = rest;
 }
 
+typedef struct MergedColumn {
+    const Expr *equality; /* of the join */
+    int side;             /* the argument of it that replaces their COALESCE */
+} MergedColumn;
+
+static Expr *unmerge(void *arg, Expr *expr)
+{
+    const MergedColumn *merged = arg;
+    Expr *const *keys = merged->equality->args;
+
+    if (expr->kind != EXPR_COALESCE || expr->args_count != 2)
+        return expr;
+    for (int i = 0; i < 2; i++) {
+        if (expr_equal(expr_without_text_cast(expr->args[0]), expr_without_text_cast(keys[i])) &&
+            expr_equal(expr_without_text_cast(expr->args[1]), expr_without_text_cast(keys[!i])) &&
+            type_equal(expr->args[0]->type, expr->type) &&
+            type_equal(expr->args[1]->type, expr->type))
+            return expr->args[i != merged->side];
+    }
+    return expr;
+}
+
+/* FULL JOIN … USING: two rows that match have the merged column's value both, and a row without a
+   match has it alone. So a condition on nothing but that value holds for each side's own column. */
+static void push_merged(LeafPush *p, Expr *cond, const Expr *equality)
+{
+    Optimiser *o = p->o;
+    IdSet sides[] = {idset_of_plan(o->scope, p->plan->children[0]),
+                     idset_of_plan(o->scope, p->plan->children[1])};
+    Expr *inner, *outer, *own[2];
+
+    if (predicate_compare(equality) != COMPARE_EQ || expr_is_volatile(equality) ||
+        !condition_separates(o, equality, &sides[0], &inner, &outer) ||
+        !expr_uses(o, outer, &sides[1]))
+        return;
+    /* Equal values such as 1.0 and 1.00 must not be told apart. */
+    bool only_compares = (predicate_compare(cond) != COMPARE_NONE || cond->kind == EXPR_IN) &&
+                         cond->args[0]->kind == EXPR_COALESCE;
+    for (uint32_t i = 1; only_compares && i < cond->args_count; i++)
+        only_compares = !expr_uses(o, cond->args[i], &sides[0]);
+    if (!only_compares && !type_has_one_form(inner->type))
+        return;
+    for (int side = 0; side < 2; side++) {
+        MergedColumn merged = {equality, (equality->args[0] == inner) == side};
+        own[side] = expr_rewrite(o->scope, cond, unmerge, &merged);
+        if (expr_uses(o, own[side], &sides[!side]) || !expr_uses(o, own[side], &sides[side]))
+            return;
+    }
+    for (int side = 0; side < 2; side++)
+        array_push(o->scope, &p->below[side], own[side]);
+}
+
+static void push_into_full_join(LeafPush *p, const ExprList *conds)
+{
+    const ExprList *equalities = &p->plan->join.conditions;
+
+    push_above(p, conds);
+    for (uint32_t i = 0; i < conds->count && !paths_are_off(p->o); i++) {
+        Expr *cond = conds->data[i];
+        if (expr_is_volatile(cond) || expr_is_partial(cond) || expr_is_costly(cond) ||
+            expr_has_subquery(cond))
+            continue;
+        for (uint32_t k = 0; k < equalities->count; k++)
+            push_merged(p, cond, equalities->data[k]);
+    }
+}
+
 static void push_into_join(LeafPush *p, const ExprList *conds)
 {
     Plan *plan = p->plan;
@@ -211,7 +280,7 @@ static void push_into_join(LeafPush *p, const ExprList *conds)
         Expr *cond = conds->data[i];
         IdSet used = idset_of_expr(p->o->scope, cond);
         bool volatile_cond = expr_is_volatile(cond);
-        if (type != JOIN_FULL && !volatile_cond && !idset_overlaps(&used, &others))
+        if (!volatile_cond && !idset_overlaps(&used, &others))
             array_push(p->o->scope, &p->below[0], cond);
         else if (type == JOIN_INNER && !volatile_cond && !idset_overlaps(&used, &left))
             array_push(p->o->scope, &p->below[1], cond);
@@ -255,7 +324,12 @@ static void split(LeafPush *p, const ExprList *conds)
     case PLAN_SETOP: push_through_setop(p, conds); break;
     case PLAN_WINDOW: push_through_window(p, conds); break;
     case PLAN_CTE: list_append(p->o->scope, &p->below[1], conds); break;
-    case PLAN_JOIN: push_into_join(p, conds); break;
+    case PLAN_JOIN:
+        if (plan->join.type == JOIN_FULL)
+            push_into_full_join(p, conds);
+        else
+            push_into_join(p, conds);
+        break;
     case PLAN_SCAN:
         for (uint32_t i = 0; i < conds->count; i++) {
             bool stays = expr_varies(conds->data[i]) || /* BIND-4 */
@@ -308,6 +382,14 @@ bool plan_is_positional(const Plan *plan)
 {
     return plan->kind == PLAN_SETOP || plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE ||
            plan->kind == PLAN_MODIFY || plan->kind == PLAN_DISTINCT;
+}
+
+bool plan_names_its_inputs(const Plan *plan)
+{
+    PlanKind kind = plan->kind;
+
+    return kind == PLAN_FILTER || kind == PLAN_PROJECT || kind == PLAN_JOIN ||
+           kind == PLAN_AGGREGATE || kind == PLAN_SORT || kind == PLAN_LIMIT || kind == PLAN_WINDOW;
 }
 
 /* DISTINCT over rows that are distinct already. */

@@ -96,13 +96,27 @@ static bool compares_one_type(const Expr *subquery, uint32_t at)
     return false;
 }
 
+Oid equality_hash_type(const OperatorInfo *op)
+{
+    Oid a = op->left, b = op->right;
+
+    if (a == b)
+        return a;
+    if (is_integer(a) && is_integer(b))
+        return OID_INT8;
+    if ((a == OID_FLOAT4 && b == OID_FLOAT8) || (a == OID_FLOAT8 && b == OID_FLOAT4))
+        return OID_FLOAT8;
+    return (a == OID_NAME && b == OID_TEXT) || (a == OID_TEXT && b == OID_NAME) ? OID_TEXT
+                                                                                : OID_INVALID;
+}
+
 bool subquery_is_hashable(const Expr *subquery)
 {
     for (uint32_t i = 0; i < subquery->args_count; i++) {
         const OperatorInfo *op = subquery->subquery.compare[i];
         if (op->means.compare != COMPARE_EQ ||
             (type_info(op->left)->category == 'P' && !compares_one_type(subquery, i)) ||
-            (op->left != op->right && !(is_integer(op->left) && is_integer(op->right))))
+            equality_hash_type(op) == OID_INVALID)
             return false;
     }
     return subquery->subquery.kind == SUBQUERY_ANY && subquery->args_count > 0;
@@ -179,4 +193,21 @@ Expr *expr_map_elements(Scope *scope, Expr *array, Expr *body)
 bool expr_is_map_elements(const Expr *expr)
 {
     return expr->kind == EXPR_FUNC && expr->func.info == &map_elements_func;
+}
+
+static const FuncInfo unless_failing_func = {
+    .name = "unless_failing", .volatility = STABLE, .touches = TOUCHES_NOTHING};
+
+Expr *expr_unless_failing(Scope *scope, Expr *value)
+{
+    Expr *expr = expr_new(scope, EXPR_FUNC, value->type, 1);
+
+    expr->func.info = &unless_failing_func;
+    expr->args[0] = value;
+    return expr;
+}
+
+bool expr_is_unless_failing(const Expr *expr)
+{
+    return expr->kind == EXPR_FUNC && expr->func.info == &unless_failing_func;
 }

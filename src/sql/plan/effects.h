@@ -26,6 +26,8 @@ bool expr_runs_model(const Expr *expr);
 bool expr_is_costly(const Expr *expr);
 /* CASE WHEN guard THEN value END */
 Expr *expr_guarded(Scope *scope, Expr *guard, Expr *value);
+/* The type in which both operands of an equality can be hashed; OID_INVALID if there is none. */
+Oid equality_hash_type(const OperatorInfo *op);
 /* True for an IN subquery whose rows the executor can hash on first use, without a join. */
 bool subquery_is_hashable(const Expr *subquery);
 
@@ -44,5 +46,9 @@ bool expr_is_each_element(const Expr *expr);
 /* An array of the same dimensions, with the value of `body` for each element. */
 Expr *expr_map_elements(Scope *scope, Expr *array, Expr *body);
 bool expr_is_map_elements(const Expr *expr);
+
+/* The value, but NULL for a whole batch of rows if it fails for one of them. */
+Expr *expr_unless_failing(Scope *scope, Expr *value);
+bool expr_is_unless_failing(const Expr *expr);
 
 #endif

@@ -153,6 +153,7 @@ struct Plan {
     double cost;
     uint32_t node_id; /* for EXPLAIN ANALYZE's counters; dense from 0, set by plan_resolve */
     bool is_paced;    /* see optimise/paced.h */
+    const struct Fallback *fallback; /* fallback.h; may be NULL */
     union {
         ScanPlan scan;
         VirtualPlan virtual_table;
@@ -205,6 +206,7 @@ struct Plan {
             const char *name; /* for EXPLAIN */
             bool distinct;    /* RECURSIVE: UNION, rows seen before are dropped; else UNION ALL */
             bool unread;      /* a modification that nobody refers to: done after the user's own */
+            bool may_inline;  /* CTE: only its several readers kept the binder from doing so */
         } cte;                /* CTE, CTE_REF, RECURSIVE; a ref's columns match by position */
         WindowPlan window;
         ExchangePlan exchange;
@@ -222,9 +224,6 @@ struct Plan {
         } lock_rows;
     };
 };
-
-/* What must be finished for one row before the next begins; see row_order.h. */
-typedef enum RowOrder { ROW_ORDER_NONE, ROW_ORDER_EXPRESSIONS, ROW_ORDER_WRITES } RowOrder;
 
 typedef ARRAY(struct CursorKey) CursorKeys; /* cursor_key.h */
 

@@ -77,4 +77,7 @@ typedef enum PolicyStage {
     POLICY_OLD_ROW, /* that ON CONFLICT or MERGE is about to change */
 } PolicyStage;
 
+/* What must be finished for one row before the next begins; see row_order.h. */
+typedef enum RowOrder { ROW_ORDER_NONE, ROW_ORDER_EXPRESSIONS, ROW_ORDER_WRITES } RowOrder;
+
 #endif

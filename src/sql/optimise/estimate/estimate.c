@@ -20,6 +20,7 @@
 #define RECURSION_FACTOR 10.0
 #define ARRAY_LENGTH     10.0
 #define COST_SUBQUERY    (4 * COST_NESTED_RUN) /* for each row, before it is planned */
+#define UNDERESTIMATE    0.01
 #define SET_FACTOR       10.0
 
 double estimate_join_rows(JoinType type, double left, double right, double share)
@@ -101,6 +102,12 @@ static double const_count(const Expr *limit)
     return (double)limit->constant.int64;
 }
 
+/* The factor by which dbaspot.underestimate_filters distorts the rows that pass. */
+static double test_error(const Optimiser *o, const ExprList *conditions)
+{
+    return o->env->planner.underestimates && conditions->count ? UNDERESTIMATE : 1;
+}
+
 static void estimate_scan(Optimiser *o, Plan *plan)
 {
     AccessPath path;
@@ -111,6 +118,7 @@ static void estimate_scan(Optimiser *o, Plan *plan)
     double share = selectivity_of_list(o, &plan->scan.filters);
     if (!path.bounds.is_point)
         share = sample_selectivity(o, &plan->scan.filters, share);
+    share *= test_error(o, &plan->scan.filters);
     plan->rows_estimate = MAX(table_size(o, plan->scan.table)->rows * share, 1);
     if (path.bounds.is_point || path.index || path.branches.count)
         plan->rows_estimate = MIN(plan->rows_estimate, path.rows);
@@ -335,6 +343,7 @@ void estimate_node(Optimiser *o, Plan *plan)
             child->virtual_table.key == NULL) /* else few rows come */
             plan->cost += child->rows_estimate * COST_CONDITION * plan->filter.conditions.count;
         plan->rows_estimate *= selectivity_of_list(o, &plan->filter.conditions);
+        plan->rows_estimate *= test_error(o, &plan->filter.conditions);
         plan->rows_estimate = MAX(plan->rows_estimate, 1);
         break;
     case PLAN_PROJECT: plan->cost += plan->rows_estimate * project_row_cost(plan); break;

@@ -11,10 +11,14 @@
 
 /* Too few estimated left rows make a probe far dearer than they make a hash join. So its cost
    counts more, and one run must be much cheaper than computing the whole relation. */
-#define PROBE_RISK     2.0
-#define PROBE_GAIN_MIN 10.0
-#define SEMI_ROWS      4.0  /* read before the first match */
-#define MISS_SHARE     0.25 /* of outer rows, which have no match at all */
+#define PROBE_RISK      2.0
+#define PROBE_GAIN_MIN  10.0
+#define SEMI_ROWS       4.0  /* read before the first match */
+#define MISS_SHARE      0.25 /* of outer rows, which have no match at all */
+/* A join that is expected to give a few rows often gives hundreds. Whole reads in a probe then cost
+   about so many runs, since the executor goes on with a hash table (plan/fallback.h). */
+#define DOUBTED_RUNS    16.0
+#define LARGE_READ_COST 1000.0
 
 typedef struct Probe {
     struct Probe *next;
@@ -82,7 +86,7 @@ static bool find_path(Optimiser *o, const Plan *scan, const ExprList *conditions
 #define COST_KEY_PAGE      40.0
 #define COST_PAGE          5.0
 
-static double jump_cost(Optimiser *o, const Plan *scan)
+double lookup_jump_cost(Optimiser *o, const Plan *scan)
 {
     const TableSize *size = table_size(o, scan->scan.table);
 
@@ -135,6 +139,19 @@ static double miss_cost(Optimiser *o, const Plan *plan)
     return access_reads_all(o, plan) ? plan->cost : COST_LOOKUP;
 }
 
+/* Of the large tables and common table expressions that each run reads whole. */
+static double whole_reads_cost(Optimiser *o, const Plan *plan)
+{
+    if (plan == NULL)
+        return 0;
+    if (plan->kind != PLAN_SCAN && plan->kind != PLAN_CTE_REF)
+        return whole_reads_cost(o, plan->children[0]) + whole_reads_cost(o, plan->children[1]);
+    bool is_whole =
+        plan->cost > LARGE_READ_COST &&
+        (plan->kind == PLAN_CTE_REF || (!plan->scan.guard && access_reads_all(o, plan)));
+    return is_whole ? plan->cost : 0;
+}
+
 static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
 {
     ExprList all = {0};
@@ -178,8 +195,8 @@ void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *righ
     ExprList conditions = join_conditions(g, left->set, right->set);
     if (find_path(o, rel->plan, &conditions, &path)) {
         double share = needs_one_match(rel->op) ? MIN(SEMI_ROWS / MAX(rel->matches, 1), 1) : 1;
-        node.cost = left->cost +
-                    left->rows * (MAX(path.cost * share, COST_LOOKUP) + jump_cost(o, rel->plan));
+        node.cost = left->cost + left->rows * (MAX(path.cost * share, COST_LOOKUP) +
+                                               lookup_jump_cost(o, rel->plan));
         graph_offer(best, node);
         return;
     }
@@ -197,6 +214,8 @@ void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *righ
     if (node.probe == NULL || probe_cost(node.probe) > cost_max)
         return;
     node.cost = left->cost + left->rows * probe_cost(node.probe) * PROBE_RISK;
+    if (best->left && left->left && left->rows < DOUBTED_RUNS && !paths_are_forced(o))
+        node.cost += (DOUBTED_RUNS - left->rows) * whole_reads_cost(o, node.probe);
     graph_offer(best, node);
 }
 
@@ -240,7 +259,7 @@ void lookup_offer_reversed(const JoinGraph *g, const JoinNode *left, const JoinN
         return;
     double each;
     if (find_path(o, table->plan, &semi->conds, &path)) {
-        each = path.cost + jump_cost(o, table->plan);
+        each = path.cost + lookup_jump_cost(o, table->plan);
     } else {
         if (semi->conds.count == 0 || table->logical == NULL || table->plan->kind == PLAN_SCAN ||
             (left->set & g->paced) ||
