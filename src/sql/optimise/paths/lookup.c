@@ -124,6 +124,17 @@ static bool are_same(const ExprList *a, const ExprList *b)
     return same;
 }
 
+/* Whether it is a join that works row by row, on left rows that no outer value narrows. */
+static bool repeats_for_all_rows(Optimiser *o, const Plan *plan)
+{
+    ColumnList outer = {0};
+
+    if (plan->kind != PLAN_JOIN || (!plan->join.dependent && plan->join.method != JOIN_INDEX))
+        return false;
+    plan_outer_columns(o->scope, plan->children[0], &outer);
+    return outer.count == 0;
+}
+
 /* A probe that finds nothing starts each of its scans, and reads those to their end that no outer
    value narrows. */
 static double miss_cost(Optimiser *o, const Plan *plan)
@@ -134,6 +145,8 @@ static double miss_cost(Optimiser *o, const Plan *plan)
         return plan->cost;
     if (plan->kind != PLAN_SCAN) {
         double left = miss_cost(o, plan->children[0]), right = miss_cost(o, plan->children[1]);
+        if (repeats_for_all_rows(o, plan))
+            right = MAX(right, COST_LOOKUP) * MAX(plan->children[0]->rows_estimate, 1);
         return plan->kind == PLAN_SETOP && plan->setop.picks_one ? MAX(left, right) : left + right;
     }
     return access_reads_all(o, plan) ? plan->cost : COST_LOOKUP;
