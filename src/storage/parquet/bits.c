@@ -6,6 +6,7 @@
 #include "storage/parquet/bits.h"
 
 #include "storage/parquet/bits_avx2.h"
+#include "storage/parquet/pack.h"
 
 bool varint_read(const uint8_t **at, const uint8_t *end, uint64_t *out)
 {
@@ -249,15 +250,12 @@ static void write_packed(StrBuf *out, const uint32_t *values, uint32_t count, ui
     if (count == 0)
         return;
     varint_write(out, groups << 1 | 1);
-    uint64_t wide[256];
-    for (uint32_t taken; count; values += taken, count -= taken) {
-        taken = MIN(count, (uint32_t)ARRAY_COUNT(wide));
-        for (uint32_t i = 0; i < taken; i++)
-            wide[i] = values[i];
-        uint32_t padded = taken;
-        for (; padded % 8; padded++)
-            wide[padded] = 0;
-        bits_pack(out, wide, padded, width);
+    pack_groups(out, values, count / 8, width);
+    if (count % 8) {
+        uint32_t padded[8] = {0};
+
+        memcpy(padded, values + count / 8 * 8, count % 8 * sizeof *values);
+        pack_groups(out, padded, 1, width);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "os/random.h"
 #include "storage/parquet/delta.h"
+#include "storage/parquet/pack.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -34,6 +35,26 @@ static void groups_unpack_as_single_values_do(void **state UNUSED)
         for (uint32_t i = 0; i < count; i++)
             assert_int_equal(out[i], bits_get(packed, width, first + i));
         mem_free(packed);
+    }
+}
+
+static void packed_groups_have_their_values(void **state UNUSED)
+{
+    uint32_t values[VALUES_MAX];
+    Random random;
+
+    random_seed(&random, 3);
+    for (uint32_t width = 1; width <= 32; width++) {
+        StrBuf bytes = {0};
+
+        for (uint32_t i = 0; i < VALUES_MAX; i++)
+            values[i] = (uint32_t)(random_u64(&random) >> (64 - width));
+        pack_groups(&bytes, values, VALUES_MAX / 8, width);
+        assert_int_equal(bytes.len, VALUES_MAX / 8 * width);
+        memset(strbuf_reserve(&bytes, PACKED_PADDING), 0, PACKED_PADDING);
+        for (uint32_t i = 0; i < VALUES_MAX; i++)
+            assert_int_equal(bits_get((const uint8_t *)bytes.ptr, width, i), values[i]);
+        strbuf_free(&bytes);
     }
 }
 
@@ -65,7 +86,13 @@ static void differences_add_up_to_what_was_written(void **state UNUSED)
 
         make_walk(&random, round % 65, values, count);
         strbuf_init(&bytes);
-        delta_write(&bytes, values, count, is_narrow);
+        int32_t narrow_values[ARRAY_COUNT(values)];
+        for (uint32_t i = 0; i < count; i++)
+            narrow_values[i] = (int32_t)values[i];
+        if (is_narrow)
+            delta_write_32(&bytes, narrow_values, count);
+        else
+            delta_write_64(&bytes, values, count);
         uint8_t *packed = memcpy(mem_alloc_zero(bytes.len + PACKED_PADDING), bytes.ptr, bytes.len);
         assert_true(delta_read_init(&reader, packed, packed + bytes.len, &told));
         for (uint32_t at = 0, step; at < count; at += step) {
@@ -85,6 +112,7 @@ static void differences_add_up_to_what_was_written(void **state UNUSED)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(groups_unpack_as_single_values_do),
+                                       cmocka_unit_test(packed_groups_have_their_values),
                                        cmocka_unit_test(differences_add_up_to_what_was_written)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

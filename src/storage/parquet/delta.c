@@ -5,6 +5,7 @@
 #include "storage/parquet/delta.h"
 #include "base/vectorize.h"
 #include "storage/parquet/bits_avx2.h"
+#include "storage/parquet/pack.h"
 
 #define BLOCK_VALUES     128
 #define BLOCK_MINIBLOCKS 4
@@ -213,45 +214,88 @@ const uint8_t *delta_end(const DeltaReader *reader)
     return at;
 }
 
-VECTORIZED static void write_block(StrBuf *out, const int64_t *deltas, uint32_t count)
-{
-    const uint32_t each = BLOCK_VALUES / BLOCK_MINIBLOCKS;
-    uint64_t above[BLOCK_VALUES] = {0};
-    int64_t min = INT64_MAX;
+#define MINIBLOCK_VALUES (BLOCK_VALUES / BLOCK_MINIBLOCKS)
 
-    for (uint32_t i = 0; i < count; i++)
-        min = MIN(min, deltas[i]);
-    zigzag_write(out, min);
-    uint8_t widths[BLOCK_MINIBLOCKS] = {0};
-    for (uint32_t i = 0; i < count; i++)
-        above[i] = (uint64_t)deltas[i] - (uint64_t)min;
-    for (uint32_t block = 0; block < BLOCK_MINIBLOCKS; block++) {
-        uint64_t bits = 0;
-        for (uint32_t i = 0; i < each; i++)
-            bits |= above[block * each + i];
-        widths[block] = (uint8_t)bits_width(bits);
+/* Defines a function that takes the `count` differences after values[0], and returns the least. It
+   sets by how much each is above that, padded with zeros to a block, and the miniblocks' widths. */
+#define DEFINE_DIFFERENCES(name, Signed, Unsigned)                                                \
+    VECTORIZED static Signed name(const Signed *values, uint32_t count, Unsigned *restrict above, \
+                                  uint8_t *restrict widths)                                       \
+    {                                                                                             \
+        Signed least = (Signed)((Unsigned)values[1] - (Unsigned)values[0]);                       \
+                                                                                                  \
+        for (size_t i = 0; i < count; i++) {                                                      \
+            above[i] = (Unsigned)values[i + 1] - (Unsigned)values[i];                             \
+            least = MIN(least, (Signed)above[i]);                                                 \
+        }                                                                                         \
+        for (size_t i = count; i < BLOCK_VALUES; i++)                                             \
+            above[i] = (Unsigned)least;                                                           \
+        for (size_t block = 0; block < BLOCK_MINIBLOCKS; block++, above += MINIBLOCK_VALUES) {    \
+            Unsigned bits = 0;                                                                    \
+                                                                                                  \
+            _Pragma("GCC unroll 1") for (size_t i = 0; i < MINIBLOCK_VALUES; i++) bits |=         \
+                above[i] -= (Unsigned)least;                                                      \
+            widths[block] = (uint8_t)bits_width(bits);                                            \
+        }                                                                                         \
+        return least;                                                                             \
     }
-    strbuf_append(out, widths, sizeof widths);
-    for (uint32_t i = 0; i * each < count; i++) {
-        if (widths[i])
-            bits_pack(out, above + i * each, each, widths[i]);
-    }
-}
 
-void delta_write(StrBuf *out, const int64_t *values, uint32_t count, bool narrow)
+DEFINE_DIFFERENCES(find_differences_32, int32_t, uint32_t)
+DEFINE_DIFFERENCES(find_differences_64, int64_t, uint64_t)
+
+static void write_head(StrBuf *out, uint32_t count, int64_t first)
 {
-    int64_t deltas[BLOCK_VALUES];
-
     varint_write(out, BLOCK_VALUES);
     varint_write(out, BLOCK_MINIBLOCKS);
     varint_write(out, count);
-    zigzag_write(out, count ? values[0] : 0);
+    zigzag_write(out, first);
+}
+
+void delta_write_32(StrBuf *out, const int32_t *values, uint32_t count)
+{
+    uint32_t above[BLOCK_VALUES];
+    uint8_t widths[BLOCK_MINIBLOCKS];
+
+    write_head(out, count, count ? values[0] : 0);
     for (uint32_t at = 1; at < count; at += BLOCK_VALUES) {
         uint32_t now = MIN(count - at, (uint32_t)BLOCK_VALUES);
-        for (uint32_t i = 0; i < now; i++) {
-            uint64_t delta = (uint64_t)values[at + i] - (uint64_t)values[at + i - 1];
-            deltas[i] = narrow ? (int32_t)delta : (int64_t)delta;
+
+        zigzag_write(out, find_differences_32(values + at - 1, now, above, widths));
+        strbuf_append(out, widths, sizeof widths);
+        for (uint32_t i = 0; i < BLOCK_MINIBLOCKS; i++) {
+            if (widths[i])
+                pack_groups(out, above + i * MINIBLOCK_VALUES, MINIBLOCK_VALUES / 8, widths[i]);
         }
-        write_block(out, deltas, now);
+    }
+}
+
+static void pack_miniblock(StrBuf *out, const uint64_t *above, uint32_t width)
+{
+    uint32_t narrow[MINIBLOCK_VALUES];
+
+    if (width > 32) {
+        bits_pack(out, above, MINIBLOCK_VALUES, width);
+        return;
+    }
+    for (uint32_t i = 0; i < MINIBLOCK_VALUES; i++)
+        narrow[i] = (uint32_t)above[i];
+    pack_groups(out, narrow, MINIBLOCK_VALUES / 8, width);
+}
+
+void delta_write_64(StrBuf *out, const int64_t *values, uint32_t count)
+{
+    uint64_t above[BLOCK_VALUES];
+    uint8_t widths[BLOCK_MINIBLOCKS];
+
+    write_head(out, count, count ? values[0] : 0);
+    for (uint32_t at = 1; at < count; at += BLOCK_VALUES) {
+        uint32_t now = MIN(count - at, (uint32_t)BLOCK_VALUES);
+
+        zigzag_write(out, find_differences_64(values + at - 1, now, above, widths));
+        strbuf_append(out, widths, sizeof widths);
+        for (uint32_t i = 0; i < BLOCK_MINIBLOCKS; i++) {
+            if (widths[i])
+                pack_miniblock(out, above + i * MINIBLOCK_VALUES, widths[i]);
+        }
     }
 }

@@ -35,7 +35,8 @@ bool delta_read_32(DeltaReader *reader, uint32_t count, uint32_t *out);
 /* Where the encoding ends, found without decoding it; NULL if it is damaged. */
 const uint8_t *delta_end(const DeltaReader *reader);
 
-/* Appends the encoding of values; the differences are taken modulo 2^64, or 2^32 for `narrow`. */
-void delta_write(StrBuf *out, const int64_t *values, uint32_t count, bool narrow);
+/* Append the encoding of values. The differences are taken modulo 2^64 or 2^32. */
+void delta_write_64(StrBuf *out, const int64_t *values, uint32_t count);
+void delta_write_32(StrBuf *out, const int32_t *values, uint32_t count);
 
 #endif

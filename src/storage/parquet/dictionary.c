@@ -13,6 +13,13 @@
 #define SLOTS_MAX  (2 * PARQUET_DICTIONARY_BYTES / 4)
 static_assert((SLOTS_MAX & (SLOTS_MAX - 1)) == 0, "slots are chosen by a mask");
 
+/* One multiplication. Numbers that are close together, as most of a column's are, do not collide.
+ */
+static inline uint64_t hash_number(uint64_t number)
+{
+    return number * UINT64_C(0x9e3779b97f4a7c15) >> (64 - __builtin_ctz(SLOTS_MAX));
+}
+
 static ALWAYS_INLINE uint64_t hash_value(Physical physical, const Leaf *leaf, const void *value)
 {
     switch (physical) {
@@ -21,9 +28,9 @@ static ALWAYS_INLINE uint64_t hash_value(Physical physical, const Leaf *leaf, co
             return hash_str(strview_str(value));
         return hash_u64(load_u64(value) * 31 + load_u64((const void *)((const char *)value + 8)));
     case PHYSICAL_INT32:
-    case PHYSICAL_FLOAT: return hash_u64(load_u32(value));
+    case PHYSICAL_FLOAT: return hash_number(load_u32(value));
     case PHYSICAL_INT64:
-    case PHYSICAL_DOUBLE: return hash_u64(load_u64(value));
+    case PHYSICAL_DOUBLE: return hash_number(load_u64(value) ^ load_u64(value) >> 32);
     default: return hash_memory(value, leaf->width);
     }
 }

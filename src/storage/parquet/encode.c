@@ -20,6 +20,8 @@
 #define SAMPLED_PAGES_MIN  8
 /* The sizes of encodings are estimated from about so many pages. */
 #define ESTIMATED_PAGES    4u
+#define FEW_STRINGS_MAX    256
+#define RESERVED_BYTES_MAX ((uint64_t)8 << 20)
 /* The cost of an encoding that cannot be used. */
 #define COST_NONE          (UINT64_MAX / 4)
 
@@ -51,8 +53,18 @@ static uint64_t delta_cost(const Leaf *leaf, const PageValues *page)
 /* The number of bytes that two strings begin with alike. */
 static inline uint32_t shared_prefix(const StrView *a, const StrView *b)
 {
+    uint32_t length = MIN(a->len, b->len);
+
+    if (MAX(a->len, b->len) <= STRVIEW_INLINE_MAX) {
+        uint32_t head = load_u32(a->prefix) ^ load_u32(b->prefix);
+        uint64_t rest = load_u64(a->rest) ^ load_u64(b->rest);
+
+        if (head)
+            return MIN((uint32_t)__builtin_ctz(head) / 8, length);
+        return rest ? MIN(4 + (uint32_t)__builtin_ctzll(rest) / 8, length) : length;
+    }
     const char *x = strview_bytes(a), *y = strview_bytes(b);
-    uint32_t length = MIN(a->len, b->len), last = MAX(length, 8u) - 8;
+    uint32_t last = MAX(length, 8u) - 8;
 
     /* Even a shorter string has eight bytes to read, in its view. The last word may overlap. */
     for (uint32_t at = 0;; at = MIN(at + 8, last)) {
@@ -140,7 +152,7 @@ static Encoding choose_encoding(const ColumnEncoder *encoder, bool has_codes)
 /* ---- encoding ---- */
 
 /* Memory for one page, which the column's next page uses again. */
-static Status reserve_numbers(Ctx *ctx, ColumnEncoder *encoder, size_t count, int64_t **out)
+static Status reserve_numbers(Ctx *ctx, ColumnEncoder *encoder, size_t count, uint32_t **out)
 {
     Status st = OK;
 
@@ -183,7 +195,7 @@ static Status write_levels(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf,
 {
     Status st = OK;
     uint32_t count = page_values_count(leaf, page);
-    int64_t *memory;
+    uint32_t *levels;
 
     if (leaf->value_level == 0)
         return OK;
@@ -191,8 +203,7 @@ static Status write_levels(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf,
         write_no_nulls(&encoder->page, count);
         return OK;
     }
-    TRY(reserve_numbers(ctx, encoder, count, &memory));
-    uint32_t *levels = (uint32_t *)memory;
+    TRY(reserve_numbers(ctx, encoder, count, &levels));
     for (uint32_t i = 0; leaf->is_list && i < count; i++)
         levels[i] = page->entries.data[i].repetition;
     if (leaf->is_list)
@@ -214,11 +225,26 @@ static void write_string(StrBuf *out, const StrView *value)
     out->len += sizeof value->len + value->len;
 }
 
+static void write_strings(StrBuf *out, const PageValues *page)
+{
+    const StrView *values = page->values, *end = values + page->count;
+    size_t bytes = 0;
+
+    for (const StrView *at = values; at < end; at++)
+        bytes += sizeof at->len + at->len;
+    char *to = strbuf_reserve(out, bytes + sizeof *values);
+    for (const StrView *at = values; at < end; to += sizeof at->len + at->len, at++) {
+        memcpy(to, at, sizeof *at); /* the length, and all of a short string */
+        if (at->len > STRVIEW_INLINE_MAX)
+            copy_bytes(to + sizeof at->len, at->ptr, at->len);
+    }
+    out->len += bytes;
+}
+
 static void write_plain(StrBuf *out, const Leaf *leaf, const PageValues *page)
 {
     if (leaf->physical == PHYSICAL_BYTES) {
-        for (uint32_t i = 0; i < page->count; i++)
-            write_string(out, &((const StrView *)page->values)[i]);
+        write_strings(out, page);
     } else if (leaf->physical == PHYSICAL_BOOLEAN) {
         const uint8_t *values = page->values;
         for (uint32_t i = 0; i < page->count; i += 8) {
@@ -232,20 +258,29 @@ static void write_plain(StrBuf *out, const Leaf *leaf, const PageValues *page)
     }
 }
 
-static Status write_delta(Ctx *ctx, ColumnEncoder *encoder, const PageValues *page)
+static void write_delta(StrBuf *out, const Leaf *leaf, const PageValues *page)
 {
-    Status st = OK;
-    bool is_narrow = encoder->leaf->width == 4;
-    int64_t *wide = page->values;
+    if (leaf->width == 4)
+        delta_write_32(out, page->values, page->count);
+    else
+        delta_write_64(out, page->values, page->count);
+}
 
-    if (is_narrow) {
-        TRY(reserve_numbers(ctx, encoder, page->count, &wide));
-        for (uint32_t i = 0, count = page->count; i < count; i++)
-            wide[i] = ((const int32_t *)page->values)[i];
+/* A short string lies in its view, and is copied with one store. That may write 16 bytes. */
+static inline void copy_suffix(char *to, const StrView *value, uint32_t prefix)
+{
+    if (value->len > STRVIEW_INLINE_MAX) {
+        copy_bytes(to, value->ptr + prefix, value->len - prefix);
+    } else if (prefix < sizeof value->prefix) {
+        const char *from = strview_bytes(value);
+
+        memcpy(to, from + prefix, 4);
+        memcpy(to + 4 - prefix, from + 4, 8);
+    } else {
+        uint64_t rest = load_u64(value->rest) >> (8 * (prefix - 4) % 64);
+
+        memcpy(to, &rest, sizeof rest);
     }
-    delta_write(&encoder->page, wide, page->count, is_narrow);
-done:
-    return st;
 }
 
 /* Lengths of prefixes, lengths of suffixes, suffixes. */
@@ -255,20 +290,23 @@ static Status write_prefixed(Ctx *ctx, ColumnEncoder *encoder, const PageValues 
     const StrView *values = page->values;
     uint32_t count = page->count;
     size_t bytes = 0;
-    int64_t *prefixes;
+    uint32_t *prefixes;
 
     TRY(reserve_numbers(ctx, encoder, 2 * (size_t)count, &prefixes));
-    int64_t *suffixes = prefixes + count;
-    for (uint32_t i = 0; i < count; i++) {
-        prefixes[i] = i ? shared_prefix(&values[i - 1], &values[i]) : 0;
-        suffixes[i] = values[i].len - prefixes[i];
-        bytes += (size_t)suffixes[i];
+    uint32_t *suffixes = prefixes + count;
+    for (size_t i = 0; i < count; i++) {
+        uint32_t prefix = i ? shared_prefix(&values[i - 1], &values[i]) : 0;
+        uint32_t suffix = values[i].len - prefix;
+
+        prefixes[i] = prefix;
+        suffixes[i] = suffix;
+        bytes += suffix;
     }
-    delta_write(&encoder->page, prefixes, count, true);
-    delta_write(&encoder->page, suffixes, count, true);
-    char *to = strbuf_reserve(&encoder->page, bytes + 1);
-    for (uint32_t i = 0; i < count; to += suffixes[i++])
-        copy_bytes(to, strview_bytes(&values[i]) + prefixes[i], (size_t)suffixes[i]);
+    delta_write_32(&encoder->page, (const int32_t *)prefixes, count);
+    delta_write_32(&encoder->page, (const int32_t *)suffixes, count);
+    char *to = strbuf_reserve(&encoder->page, bytes + sizeof(StrView));
+    for (size_t i = 0; i < count; to += suffixes[i++])
+        copy_suffix(to, &values[i], prefixes[i]);
     encoder->page.len += bytes;
 done:
     return st;
@@ -286,7 +324,7 @@ static Status write_values(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf, E
         rle_write(out, codes, page->count, width);
         return OK;
     }
-    case ENCODING_DELTA_BINARY: return write_delta(ctx, encoder, page);
+    case ENCODING_DELTA_BINARY: write_delta(out, leaf, page); return OK;
     case ENCODING_DELTA_BYTES: return write_prefixed(ctx, encoder, page);
     default: write_plain(out, leaf, page); return OK;
     }
@@ -459,17 +497,44 @@ done:
     return st;
 }
 
-/* The keys of a table's file ascend bytewise, so the ends of a page are its bounds. */
-static Extent page_extent(const ColumnEncoder *encoder, const PageValues *page)
+/* The keys of a table's file are distinct, and ascend bytewise. */
+static bool is_table_key(const ColumnEncoder *encoder)
 {
     const ParquetWriter *writer = encoder->writer;
+
+    return encoder->leaf == writer->leaves && writer->options.lossless &&
+           writer->options.sorted_columns && encoder->leaf->type.oid == OID_BYTEA;
+}
+
+/* Strings are slow to compare, so each distinct one is looked at once. */
+static Extent coded_strings_extent(const ColumnEncoder *encoder, const uint32_t *codes,
+                                   uint32_t count)
+{
+    const DictionaryBuilder *dictionary = &encoder->dictionary;
+    bool is_present[FEW_STRINGS_MAX] = {0};
+    StrView present[FEW_STRINGS_MAX];
+    uint32_t found = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        is_present[codes[i]] = true;
+    for (uint32_t code = 0; code < dictionary->count; code++) {
+        present[found] = *(const StrView *)dictionary->values[code];
+        found += is_present[code];
+    }
+    return extent_of(encoder->leaf, present, found);
+}
+
+static Extent page_extent(const ColumnEncoder *encoder, const PageValues *page,
+                          const uint32_t *codes)
+{
     const Leaf *leaf = encoder->leaf;
     const StrView *keys = page->values;
 
-    if (leaf != writer->leaves || !writer->options.lossless || !writer->options.sorted_columns ||
-        leaf->type.oid != OID_BYTEA || page->count == 0)
-        return extent_of(leaf, page->values, page->count);
-    return extent_of(leaf, (StrView[]){keys[0], keys[page->count - 1]}, 2);
+    if (page->count && is_table_key(encoder))
+        return extent_of(leaf, (StrView[]){keys[0], keys[page->count - 1]}, 2);
+    if (codes && leaf->physical == PHYSICAL_BYTES && encoder->dictionary.count <= FEW_STRINGS_MAX)
+        return coded_strings_extent(encoder, codes, page->count);
+    return extent_of(leaf, page->values, page->count);
 }
 
 static Status write_pages(Ctx *ctx, ColumnEncoder *encoder, const uint32_t *codes,
@@ -485,12 +550,15 @@ static Status write_pages(Ctx *ctx, ColumnEncoder *encoder, const uint32_t *code
     chunk->offset = encoder->column->encoded.len;
     for (uint32_t i = 0; i < buffer->pages.count; i++) {
         PageValues *page = &buffer->pages.data[i];
-        Extent extent = page_extent(encoder, page);
+        Extent extent = page_extent(encoder, page, codes);
         page->offset = encoder->column->encoded.len;
         TRY(encode_page(ctx, encoder, leaf, (Encoding)chunk->encoding, page, codes));
         uint32_t values = page_values_count(leaf, page);
         TRY(write_page(ctx, encoder, PAGE_DATA, values, chunk->encoding, chunk));
         page->bytes = encoder->column->encoded.len - page->offset;
+        if (i == 0) /* the chunk would be copied each time that it outgrows its buffer */
+            strbuf_reserve(&encoder->column->encoded,
+                           MIN(page->bytes * buffer->pages.count, RESERVED_BYTES_MAX));
         index_page(&index, encoder->scratch, leaf, page, &extent);
         extent_join(leaf, &all, &extent);
         chunk->values_count += values;
@@ -548,13 +616,14 @@ Status column_encode(Ctx *ctx, ColumnEncoder *encoder, uint32_t at, ColumnBuffer
     Status st = OK;
     const Leaf *leaf = &encoder->writer->leaves[at];
     WrittenChunk *chunk = column->chunk;
-    uint32_t *codes;
+    uint32_t *codes = NULL;
 
     encoder->leaf = leaf;
     encoder->column = column;
     encoder->numbers = NULL;
     encoder->numbers_count = 0;
-    TRY(dictionary_build(ctx, encoder, &codes));
+    if (!is_table_key(encoder))
+        TRY(dictionary_build(ctx, encoder, &codes));
     chunk->encoding = (uint8_t)choose_encoding(encoder, codes != NULL);
     TRY(choose_compression(ctx, encoder, codes, chunk));
     if (chunk->encoding == ENCODING_RLE_DICTIONARY)

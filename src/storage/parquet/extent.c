@@ -3,6 +3,7 @@
 // Least and greatest values as files have them, in the order that Parquet gives to a type, which is
 // SQL's; NaN stands apart. Bounds of long strings are cut short: the lower one as it is, the upper
 // one raised in its last character. Called by the writer.
+#include "base/vectorize.h"
 #include "storage/parquet/writer_int.h"
 #include "types/datetime.h"
 
@@ -21,18 +22,40 @@
         out->has_bounds = true;                \
     } while (0)
 
-#define EXTENT_FLOAT(T)                            \
-    do {                                           \
-        const T *at = values;                      \
-        T min = INFINITY, max = -INFINITY;         \
-        for (uint32_t i = 0; i < count; i++) {     \
-            out->nans_count += at[i] != at[i];     \
-            min = at[i] < min ? at[i] : min;       \
-            max = at[i] > max ? at[i] : max;       \
-        }                                          \
-        memcpy(out->min, &min, sizeof min);        \
-        memcpy(out->max, &max, sizeof max);        \
-        out->has_bounds = out->nans_count < count; \
+/* Each lane has its own bounds, so that a comparison need not wait for the one before. */
+#define LANES 4
+#define EXTENT_FLOAT(T)                                                          \
+    do {                                                                         \
+        const T *at = values;                                                    \
+        T min[LANES], max[LANES];                                                \
+        uint32_t nans_count = 0;                                                 \
+        for (size_t i = 0; i < count; i++)                                       \
+            nans_count += at[i] != at[i];                                        \
+        for (size_t lane = 0; lane < LANES; lane++) {                            \
+            min[lane] = INFINITY;                                                \
+            max[lane] = -INFINITY;                                               \
+        }                                                                        \
+        for (size_t groups = count / LANES; groups > 0; groups--, at += LANES) { \
+            _Pragma("GCC unroll 4") for (size_t lane = 0; lane < LANES; lane++)  \
+            {                                                                    \
+                min[lane] = at[lane] < min[lane] ? at[lane] : min[lane];         \
+                max[lane] = at[lane] > max[lane] ? at[lane] : max[lane];         \
+            }                                                                    \
+        }                                                                        \
+        T least = INFINITY, greatest = -INFINITY;                                \
+        for (size_t i = 0; i < count % LANES; i++) {                             \
+            least = at[i] < least ? at[i] : least;                               \
+            greatest = at[i] > greatest ? at[i] : greatest;                      \
+        }                                                                        \
+        _Pragma("GCC unroll 4") for (size_t lane = 0; lane < LANES; lane++)      \
+        {                                                                        \
+            least = MIN(least, min[lane]);                                       \
+            greatest = MAX(greatest, max[lane]);                                 \
+        }                                                                        \
+        memcpy(out->min, &least, sizeof least);                                  \
+        memcpy(out->max, &greatest, sizeof greatest);                            \
+        out->nans_count = nans_count;                                            \
+        out->has_bounds = nans_count < count;                                    \
     } while (0)
 
 static bool has_order(const Leaf *leaf)
@@ -109,7 +132,7 @@ static bool has_last_years(const int64_t *values, uint32_t count)
     return found;
 }
 
-Extent extent_of(const Leaf *leaf, const void *values, uint32_t count)
+VECTORIZED_FLOATS Extent extent_of(const Leaf *leaf, const void *values, uint32_t count)
 {
     Extent extent = {0};
     Extent *out = &extent;

@@ -9,9 +9,10 @@
 #include "storage/parquet/convert.h"
 #include "types/array.h"
 
-#define FLUSH_BYTES   ((size_t)1 << 20)
-#define STRINGS_BYTES ((size_t)64 << 10)
-#define TAKE_VALUES   256
+#define FLUSH_BYTES      ((size_t)1 << 20)
+#define UNBUFFERED_BYTES ((size_t)128 << 10) /* copying so many costs more than a system call */
+#define STRINGS_BYTES    ((size_t)64 << 10)
+#define TAKE_VALUES      256
 
 /* A row group of a file for others ends early when it is as large as this. */
 #define GROUP_BYTES_MAX ((size_t)256 << 20)
@@ -104,9 +105,9 @@ Status writer_append(Ctx *ctx, ParquetWriter *writer, Str bytes)
 {
     Status st = OK;
 
-    if (writer->out.len + bytes.len > FLUSH_BYTES)
+    if (bytes.len >= UNBUFFERED_BYTES || writer->out.len + bytes.len > FLUSH_BYTES)
         TRY(flush(ctx, writer));
-    if (bytes.len > FLUSH_BYTES)
+    if (bytes.len >= UNBUFFERED_BYTES)
         TRY(write_bytes(ctx, writer, bytes));
     else
         strbuf_append_str(&writer->out, bytes);
@@ -133,6 +134,18 @@ static inline Status copy_string(Ctx *ctx, ParquetWriter *writer, StrView *view)
     view->ptr = writer->strings;
     writer->strings += view->len;
     writer->strings_left -= view->len;
+done:
+    return st;
+}
+
+static Status copy_strings(Ctx *ctx, ParquetWriter *writer, StrView *views, uint32_t count)
+{
+    Status st = OK;
+
+    for (StrView *view = views; view < views + count; view++) {
+        if (view->len > STRVIEW_INLINE_MAX)
+            TRY(copy_string(ctx, writer, view));
+    }
 done:
     return st;
 }
@@ -230,8 +243,8 @@ static Status put_values(Ctx *ctx, ParquetWriter *writer, uint32_t column, const
         pick_values(v, v->form == VECTOR_FLAT ? rows : at, count, dense);
         if (!values_to_file(leaf, dense, count, writer->options.lossless, to))
             return refuse_value(ctx, writer, column);
-        for (uint32_t i = 0; leaf_has_views(leaf) && i < count; i++)
-            TRY(copy_string(ctx, writer, &((StrView *)to)[i]));
+        if (leaf_has_views(leaf))
+            TRY(copy_strings(ctx, writer, (StrView *)to, count));
     }
     page->count += count;
     writer->group.columns[column].count += count;
@@ -372,8 +385,8 @@ static Status take_run(Ctx *ctx, ParquetWriter *writer, uint32_t column, const V
 
     if (!values_to_file(leaf, from, rows, writer->options.lossless, to))
         return refuse_value(ctx, writer, column);
-    for (uint32_t i = 0; leaf_has_views(leaf) && i < rows; i++)
-        TRY(copy_string(ctx, writer, &((StrView *)to)[i]));
+    if (leaf_has_views(leaf))
+        TRY(copy_strings(ctx, writer, (StrView *)to, rows));
     mark_valid(page, rows);
     page->count += rows;
     writer->group.columns[column].count += rows;
