@@ -40,7 +40,8 @@ BUGS = {
     "name-not-synced": (
         "the file's name may be lost",
         "src/storage/ros/writer.c",
-        "    TRY(files_sync_dir(ctx, writer->spec.store->files, writer->spec.store->dir));\n", ""),
+        "    if (!writer->skips_syncs)\n"
+        "        TRY(files_sync_dir(ctx, writer->spec.store->files, writer->spec.store->dir));\n", ""),
     "snapshot-not-awaited": (
         "a move takes what is newest, whatever older snapshots see",
         "src/storage/storage_history.c",

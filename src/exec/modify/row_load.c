@@ -39,15 +39,25 @@ done:
     return st;
 }
 
+static bool is_temporary(const RowWriter *writer)
+{
+    const Catalog *catalog = writer->worker->query->env->catalog;
+
+    return catalog && catalog_is_temp(catalog, &writer->table->object);
+}
+
 static Status open_load(RowWriter *writer, bool keyed)
 {
     RowLoad *self = &writer->load;
     const ExecEnv *env = writer->worker->query->env;
     Status st = txn_load(writer->worker->ctx, writer->txn, self->table, keyed, &self->load);
 
-    if (st == OK && self->load)
-        table_load_set_runner(self->load, pool_task_runner(env->pool, env->threads));
-    return st;
+    if (st != OK || self->load == NULL)
+        return st;
+    table_load_set_runner(self->load, pool_task_runner(env->pool, env->threads));
+    if (is_temporary(writer))
+        table_load_set_temporary(self->load);
+    return OK;
 }
 
 Status row_load_begin(RowWriter *writer)
@@ -65,31 +75,39 @@ Status row_load_begin(RowWriter *writer)
     StorageTable *columns = scope_new(worker->scope, StorageTable);
     *columns = table_in_columns(worker->scope, table);
     /* A temporary table is read too seldom and kept too briefly for compression to pay. */
-    if (env->catalog && catalog_is_temp(env->catalog, &table->object) &&
-        !table_layout(table->options).names_compression)
+    if (is_temporary(writer) && !table_layout(table->options).names_compression)
         columns->compression = COMPRESSION_NONE;
     writer->load.table = columns;
     return open_load(writer, table->key_columns_count > 0);
 }
 
-/* The keys as a column. A short one is made with one load and one store, since most are short. */
+/* The keys as a column. A short one is made with two loads and two stores, since most are short. */
 static void key_vector(RowWriter *writer, uint32_t rows, Vector *out)
 {
-    vector_init_flat(out, writer->worker->batch, sql_type(OID_BYTEA), rows);
-    StrView *views = vector_flat(out, StrView);
+    static const uint8_t masks[2 * STRVIEW_INLINE_MAX] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
+                                                          0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 
-    strbuf_reserve(&writer->keys.bytes, sizeof(uint128_t));
+    vector_init_flat(out, writer->worker->batch, sql_type(OID_BYTEA), rows);
+    strbuf_reserve(&writer->keys.bytes, STRVIEW_INLINE_MAX);
+    StrView *views = vector_flat(out, StrView);
+    const ByteList keys = writer->keys; /* which no store can change */
+
     for (uint32_t row = 0; row < rows; row++) {
-        Str key = byte_list_at(&writer->keys, row);
-        uint128_t bits;
+        Str key = byte_list_at(&keys, row);
+        uint32_t head, head_mask;
+        uint64_t rest, rest_mask;
 
         if (key.len > STRVIEW_INLINE_MAX) {
             views[row] = strview_make(key.ptr, key.len);
             continue;
         }
-        memcpy(&bits, key.ptr, sizeof bits);
-        bits = (bits & (((uint128_t)1 << 8 * key.len) - 1)) << 32 | key.len;
-        memcpy(&views[row], &bits, sizeof bits);
+        const uint8_t *mask = masks + STRVIEW_INLINE_MAX - key.len;
+        memcpy(&head, key.ptr, sizeof head);
+        memcpy(&rest, key.ptr + sizeof head, sizeof rest);
+        memcpy(&head_mask, mask, sizeof head);
+        memcpy(&rest_mask, mask + sizeof head, sizeof rest);
+        uint64_t words[2] = {(uint64_t)(head & head_mask) << 32 | key.len, rest & rest_mask};
+        memcpy(&views[row], words, sizeof words);
     }
 }
 

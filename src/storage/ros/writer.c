@@ -34,6 +34,7 @@ struct RosWriter {
     uint64_t group_bytes; /* of the last group */
     StrBuf last_key;
     TaskRunner runner;
+    bool skips_syncs;
     /* The file before, while a task syncs it. */
     File *unsynced;
     void *sync_task;
@@ -87,6 +88,11 @@ static Status await_sync(Ctx *ctx, RosWriter *writer)
 /* Takes over the file that was being written. */
 static Status begin_sync(Ctx *ctx, RosWriter *writer)
 {
+    if (writer->skips_syncs) {
+        file_close(writer->file);
+        writer->file = NULL;
+        return OK;
+    }
     writer->unsynced = writer->file;
     writer->file = NULL;
     writer->was_synced = false;
@@ -180,6 +186,32 @@ void ros_writer_set_runner(RosWriter *writer, TaskRunner runner)
     writer->runner = runner;
 }
 
+void ros_writer_skip_syncs(RosWriter *writer)
+{
+    ASSERT(!writer->file && writer->files.count == 0);
+    writer->skips_syncs = true;
+}
+
+Status ros_writer_sync_skipped(Ctx *ctx, RosWriter *writer)
+{
+    Status st = OK;
+    RosStore *store = writer->spec.store;
+    File *file;
+
+    for (uint32_t i = 0; i < writer->files.count; i++) {
+        const char *path =
+            ros_file_path(writer->scope, store, writer->spec.relation, writer->files.data[i]->id);
+
+        TRY(file_open(ctx, store->files, path, FILE_READ, &file));
+        st = file_sync(ctx, file);
+        file_close(file);
+        TRY(st);
+    }
+    TRY(files_sync_dir(ctx, store->files, store->dir));
+done:
+    return st;
+}
+
 static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
 {
     Status st = OK;
@@ -242,9 +274,9 @@ static uint64_t string_bytes(const Batch *batch, uint32_t first, uint32_t rows)
     uint64_t bytes = 0;
 
     for (const Vector *v = batch->columns; v < batch->columns + batch->columns_count; v++) {
-        if (v->phys == PHYS_STRING && v->form == VECTOR_FLAT && !v->validity) {
+        if (v->phys == PHYS_STRING && !v->validity) {
             for (uint32_t row = first; row < first + rows; row++)
-                bytes += ((const StrView *)v->values)[row].len;
+                bytes += vector_at(v, StrView, row).len;
             continue;
         }
         for (uint32_t row = first; phys_has_payload(v->phys) && row < first + rows; row++) {
@@ -357,7 +389,8 @@ Status ros_writer_finish(Ctx *ctx, RosWriter *writer, RosFile *const **files, ui
 
     TRY(ros_writer_cut(ctx, writer));
     TRY(await_sync(ctx, writer));
-    TRY(files_sync_dir(ctx, writer->spec.store->files, writer->spec.store->dir));
+    if (!writer->skips_syncs)
+        TRY(files_sync_dir(ctx, writer->spec.store->files, writer->spec.store->dir));
     *files = writer->files.data;
     *count = writer->files.count;
 done:

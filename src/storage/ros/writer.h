@@ -29,6 +29,10 @@ uint64_t ros_file_fullness(const RosFile *file, uint32_t file_rows);
 Status ros_writer_open(Ctx *ctx, Scope *scope, const RosWriterSpec *spec, RosWriter **out);
 /* Files that begin from now on are encoded and synced by the runner's tasks. */
 void ros_writer_set_runner(RosWriter *writer, TaskRunner runner);
+/* Before the first rows: the files are not made durable, unless ros_writer_sync_skipped is called
+   after they are finished. */
+void ros_writer_skip_syncs(RosWriter *writer);
+Status ros_writer_sync_skipped(Ctx *ctx, RosWriter *writer);
 /* The schema's columns, then the keys, ascending from call to call. */
 Status ros_writer_add(Ctx *ctx, RosWriter *writer, const Batch *batch);
 /* Ends the current file, so that the next row begins another. */

@@ -8,6 +8,7 @@
 #include "storage/write/load.h"
 
 #include "base/array.h"
+#include "storage/export/retention.h"
 #include "storage/parquet/bits.h"
 #include "storage/ros/writer.h"
 #include "storage/storage_core.h"
@@ -25,6 +26,7 @@ struct TableLoad {
     Scope *scope;
     RosTable *loaded; /* NULL: not finished, or without rows */
     bool is_finished;
+    bool is_unsynced;
     /* Keys. */
     StrBuf last_key;
     StrBuf limit; /* the next key that the table has */
@@ -143,6 +145,31 @@ done:
 void table_load_set_runner(TableLoad *load, TaskRunner runner)
 {
     ros_writer_set_runner(load->writer, runner);
+}
+
+/* Replicas and retention slots get a load's files along with its commit, also after a crash. A slot
+   that is made after the commit cannot reach back to it. */
+static bool log_has_readers(Storage *storage)
+{
+    RetentionStatus status;
+
+    retention_status(storage, &status);
+    return status.slots_count > 0 || storage->options.replica || storage->replication.outbox ||
+           storage->replication.gate;
+}
+
+void table_load_set_temporary(TableLoad *load)
+{
+    load->is_unsynced = !log_has_readers(load->storage);
+    if (load->is_unsynced)
+        ros_writer_skip_syncs(load->writer);
+}
+
+Status load_sync_for_readers(Ctx *ctx, const TableLoad *load)
+{
+    if (!load->is_unsynced || !log_has_readers(load->storage))
+        return OK;
+    return ros_writer_sync_skipped(ctx, load->writer);
 }
 
 /* Looks for the first key at or behind `from` that the table has, whoever may see it (LOAD-1). */

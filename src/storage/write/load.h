@@ -24,6 +24,9 @@ Status table_load_open(Ctx *ctx, Storage *storage, const LoadSpec *spec, TableLo
 /* Before the first rows: tasks encode them while the caller makes the next ones. Otherwise the
    caller does. The runner's pool must outlive the transaction. */
 void table_load_set_runner(TableLoad *load, TaskRunner runner);
+/* Before the first rows: the table is dropped after a crash. So its files are not synced, unless
+   somebody may read them from the log after one (LOAD-2). */
+void table_load_set_temporary(TableLoad *load);
 
 typedef enum LoadFit {
     LOAD_FITS,
@@ -38,7 +41,8 @@ Status table_load_fits(Ctx *ctx, TableLoad *load, const Vector *keys, uint32_t r
 /* The schema's columns, then the keys. REQUIRES: the last call of table_load_fits said LOAD_FITS.
  */
 Status table_load_add(Ctx *ctx, TableLoad *load, const Batch *rows);
-/* The files are whole and durable; the transaction's next snapshot sees them. */
+/* The files are whole, and durable unless they are temporary; the transaction's next snapshot sees
+ * them. */
 Status table_load_finish(Ctx *ctx, TableLoad *load);
 
 /* For snapshots of the transaction: they see its loads so far, until _drop. */
@@ -57,6 +61,8 @@ Status writeset_unload(Ctx *ctx, WriteSet *set);
 
 /* Removes the loads at and after the mark; relation 0: of all. */
 void writeset_drop_loads(WriteSet *set, WriteMark mark, RelationId relation);
+/* Before the commit: syncs the files of a temporary load if the log has readers. */
+Status load_sync_for_readers(Ctx *ctx, const TableLoad *load);
 /* What was loaded, as a table of its own; NULL: nothing. */
 const struct RosTable *load_table(const TableLoad *load);
 /* The transaction's next load, NULL: none. */

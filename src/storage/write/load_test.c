@@ -5,6 +5,8 @@
 #include "storage/write/load.h"
 
 #include "os/clock.h"
+#include "os/sim_disk.h"
+#include "storage/export/retention.h"
 #include "storage/storage_fixture.h"
 
 #include <setjmp.h>
@@ -12,7 +14,7 @@
 
 #include <cmocka.h>
 
-enum { GROUP_ROWS = 64, WAIT_SECONDS_MAX = 60 };
+enum { GROUP_ROWS = 64, FILE_ROWS = 16 * GROUP_ROWS, WAIT_SECONDS_MAX = 60 };
 
 static const RowColumn column = {.column_id = 1, .type = {OID_INT8, -1}};
 static const RowSchema schema = {1, 1, &column};
@@ -134,6 +136,54 @@ static void many_small_loads_become_few_files(void **state)
     storage_close(storage);
 }
 
+typedef enum SlotTime { SLOT_NEVER, SLOT_BEFORE_LOAD, SLOT_BEFORE_COMMIT } SlotTime;
+
+/* How often a temporary load of `files` files syncs, from its start until its commit may begin. */
+static uint64_t temporary_syncs(SlotTime slot, uint32_t files)
+{
+    SimDisk *disk = sim_disk_new(1);
+    StorageOptions options = small_options();
+    WriteSet *set = writeset_new();
+    Storage *storage;
+    Timestamp held;
+
+    options.describe = describe;
+    options.group_rows = GROUP_ROWS;
+    check(storage_open_on(&ctx, &options, sim_disk_files(disk), &storage));
+    commit_row_durably(storage, OTHER, 1, "a row");
+    if (slot == SLOT_BEFORE_LOAD)
+        check(retention_hold(&ctx, storage, "reader", storage_installed_ts(storage), &held));
+    uint64_t before = sim_disk_syncs(disk);
+    TableLoad *load = begin_load(storage, set);
+    table_load_set_temporary(load);
+    for (uint32_t i = 0; i < files; i++)
+        assert_true(load_rows(load, 1 + i * FILE_ROWS, FILE_ROWS, 1));
+    check(table_load_finish(&ctx, load));
+    uint64_t syncs = sim_disk_syncs(disk) - before;
+    if (slot == SLOT_BEFORE_COMMIT)
+        check(retention_hold(&ctx, storage, "reader", storage_installed_ts(storage), &held));
+    before = sim_disk_syncs(disk);
+    check(load_sync_for_readers(&ctx, load));
+    syncs += sim_disk_syncs(disk) - before;
+    commit(storage, set);
+    assert_int_equal(storage_relation_columnar_rows(storage, RELATION), files * FILE_ROWS);
+    storage_close(storage);
+    sim_disk_free(disk);
+    check(files_remove_tree(&ctx, files_os(), dir));
+    return syncs;
+}
+
+/* LOAD-2 */
+static void temporary_files_are_synced_only_for_readers_of_the_log(void **state)
+{
+    enum { FILES = 20 }; /* more than the log syncs meanwhile */
+
+    (void)state;
+    assert_true(temporary_syncs(SLOT_NEVER, FILES) < FILES);
+    assert_true(temporary_syncs(SLOT_BEFORE_LOAD, FILES) >= FILES);
+    assert_true(temporary_syncs(SLOT_BEFORE_COMMIT, FILES) >= FILES);
+}
+
 static int set_up(void **state)
 {
     char made[] = "/tmp/dbaspot-load-XXXXXX";
@@ -148,6 +198,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(keys_fit_where_the_table_has_room, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(temporary_files_are_synced_only_for_readers_of_the_log,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(many_small_loads_become_few_files, set_up, tear_down),
     };
 

@@ -44,6 +44,7 @@ Status storage_note_loads(Ctx *ctx, WriteSet *set)
 
         if (!table)
             continue;
+        TRY(load_sync_for_readers(ctx, load));
         NoteKey key = {.relation = table->relation, .file = first_file(table)};
         strbuf_clear(&row);
         ros_table_encode(&row, table);
