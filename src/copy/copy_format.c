@@ -5,6 +5,10 @@
 // with escapes or quotes are shortened in place. See copy_format.h.
 #include "copy/copy_format.h"
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 /* Of a line that is quoted in an error. */
 #define SHOWN_BYTES_MAX 100
 
@@ -124,6 +128,29 @@ size_t copy_parser_pending(const CopyParser *parser)
     return parser->input.len - parser->at;
 }
 
+/* Where the character stands in the 64 bytes of the input from `text` on, as str_marks. The input
+   may be read beyond the text, which spares a copy. */
+static inline uint64_t input_marks(const CopyParser *parser, Str text, char c)
+{
+#ifdef __SSE2__
+    if (LIKELY(parser->input.ptr + parser->input.len - text.ptr >= 64)) {
+        __m128i pattern = _mm_set1_epi8(c);
+        uint64_t marks = 0;
+
+#pragma GCC unroll 4
+        for (size_t i = 0; i < 4; i++) {
+            __m128i piece = _mm_loadu_si128((const void *)(text.ptr + 16 * i));
+
+            marks |= (uint64_t)(uint32_t)_mm_movemask_epi8(_mm_cmpeq_epi8(piece, pattern))
+                     << 16 * i;
+        }
+        return text.len >= 64 ? marks : marks & ((UINT64_C(1) << text.len) - 1);
+    }
+#endif
+    (void)parser;
+    return str_marks(text, c);
+}
+
 /* Which bits lie behind an odd number of quotes; *inside: so does the first, then the next. */
 static uint64_t between_quotes(uint64_t quotes, bool *inside)
 {
@@ -143,8 +170,8 @@ static bool find_csv_end(CopyParser *parser, size_t *end)
     parser->plain = parser->plain || at == parser->at;
     for (; at < input.len; at += 64) {
         Str left = rest_of(input, at);
-        uint64_t newlines = str_marks(left, parser->newline),
-                 quotes = str_marks(left, parser->options.quote);
+        uint64_t newlines = input_marks(parser, left, parser->newline),
+                 quotes = input_marks(parser, left, parser->options.quote);
 
         if (quotes || parser->in_quotes)
             newlines &= ~between_quotes(quotes, &parser->in_quotes);
@@ -372,16 +399,6 @@ static Str next_field(CopyParser *parser, Str record, size_t *at, uint32_t colum
                : text_field(parser, record, at, parser->options.delimiter);
 }
 
-/* Where the character stands in the 64 bytes from `at` on. */
-static uint64_t record_marks(Str record, size_t at, char c)
-{
-    size_t left = record.len - at;
-
-    if (left >= 64 || record.len < 64)
-        return str_marks(rest_of(record, at), c);
-    return str_marks(rest_of(record, record.len - 64), c) >> (64 - left);
-}
-
 static bool may_be_null(const CopyParser *parser, uint32_t column)
 {
     return !parser->force_not_null || !parser->force_not_null[column];
@@ -393,24 +410,28 @@ static bool split_fast(CopyParser *parser, Str record, Str *fields, uint32_t str
 {
     const CopyOptions *options = &parser->options;
     uint32_t last = parser->columns_count - 1, count = 0;
-    size_t start = 0;
-    bool inside = false;
+    size_t start = 0, null_bytes = options->null.len;
+    bool inside = false, may_have_null = false;
 
     for (size_t at = 0; at < record.len; at += 64) {
-        uint64_t marks = record_marks(record, at, options->delimiter);
+        uint64_t marks = input_marks(parser, rest_of(record, at), options->delimiter);
         if (!parser->plain)
-            marks &= ~between_quotes(record_marks(record, at, options->quote), &inside);
+            marks &=
+                ~between_quotes(input_marks(parser, rest_of(record, at), options->quote), &inside);
         for (; marks; marks &= marks - 1) {
             size_t end = at + (size_t)__builtin_ctzll(marks);
             if (count == last)
                 return false;
             fields[(size_t)count++ * stride] = (Str){record.ptr + start, end - start};
+            may_have_null |= end - start == null_bytes;
             start = end + 1;
         }
     }
     fields[(size_t)count * stride] = (Str){record.ptr + start, record.len - start};
     if (count != last)
         return false;
+    if (parser->plain && !may_have_null && record.len - start != null_bytes)
+        return true;
     const char *quote = parser->plain ? NULL : memchr(record.ptr, options->quote, record.len);
     for (uint32_t i = 0; i <= last; i++) {
         Str *field = &fields[(size_t)i * stride];
@@ -495,12 +516,13 @@ done:
     return st;
 }
 
-static uint64_t count_lines(Str record, char newline)
+static uint64_t count_lines(const CopyParser *parser, Str record)
 {
     uint64_t lines = 1;
 
     for (size_t at = 0; at < record.len; at += 64)
-        lines += (uint64_t)__builtin_popcountll(record_marks(record, at, newline));
+        lines += (uint64_t)__builtin_popcountll(
+            input_marks(parser, rest_of(record, at), parser->newline));
     return lines;
 }
 
@@ -592,7 +614,7 @@ Status copy_parser_next(Ctx *ctx, CopyParser *parser, Str *texts, uint32_t rows_
         TRY(next_record(ctx, parser, &record, &found));
         if (!found)
             break;
-        uint64_t lines = parser->plain ? 1 : count_lines(record, parser->newline);
+        uint64_t lines = parser->plain ? 1 : count_lines(parser, record);
         bool csv = parser->options.format == COPY_CSV;
         if (parser->newline == '\r' && memchr(record.ptr, '\n', record.len) &&
             !memchr(record.ptr, csv ? parser->options.quote : '\\', record.len))
