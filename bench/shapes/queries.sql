@@ -67,3 +67,15 @@ SELECT to_char(sold, 'YYYY-MM'), count(*) FROM sale GROUP BY 1 ORDER BY 1;
 -- DISTINCT ON
 SELECT count(*), sum(price) FROM (
   SELECT DISTINCT ON (customer) customer, sold, price FROM sale ORDER BY customer, sold DESC) q;
+
+-- sort on text with a deep OFFSET
+SELECT md5(ticket::text || item) AS tag FROM sale ORDER BY tag OFFSET 1500000 LIMIT 3;
+
+-- moving average without partitions
+SELECT round(sum(mean) / 1000) FROM (
+  SELECT avg(price::float8) OVER (ORDER BY sold, ticket ROWS 99 PRECEDING) AS mean FROM sale) q;
+
+-- top two of each group
+SELECT count(*), sum(price) FROM (
+  SELECT price, row_number() OVER (PARTITION BY customer ORDER BY price DESC) AS place FROM sale) q
+WHERE place <= 2;

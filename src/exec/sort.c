@@ -1,32 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ORDER BY: each worker sorts its own rows, the caller merges the runs; with a limit each keeps
-// only what may be among the first. The result is read in order, in one thread.
+// ORDER BY: each worker keeps its own rows, and with a limit only those that may be among the
+// first. Then all workers sort them together, but only as far as OFFSET and LIMIT need it. Rows
+// that were spilled are merged in stretches, which workers take as morsels.
 #include "exec/builders.h"
 #include "exec/demand/presorted.h"
 #include "exec/eval/eval.h"
+#include "exec/gate.h"
 #include "exec/index/nearest.h"
+#include "exec/sort/tasks.h"
 #include "exec/sorter.h"
 #include "sql/plan/partition.h"
 
 /* More rows than this are not worth a limit: everything is sorted. */
-#define LIMIT_ROWS_MAX 1000000
+#define LIMIT_ROWS_MAX   1000000
+#define RUN_READER_BYTES ((size_t)256 << 10) /* that a merge needs for each run */
+#define MORSEL_ROWS      (16 * BATCH_ROWS_MAX)
 
 typedef struct SortStage {
     Stage stage;
     Source source;
     const Plan *plan;
     SorterSpec spec;
-    uint32_t *key_columns; /* NULL: some key is computed */
+    const uint32_t *key_columns; /* NULL: some key is computed */
+    bool reads_in_parallel;      /* a later stage puts the morsels of the result in order again */
     int64_t offset;
-    const TupleLayout *layout;
+    SortMemory memory;
+    const SortOrder *order;
     SortEntry *entries;
-    uint64_t count;          /* rows of the result; before that: the limit */
-    ARRAY(SpillFile *) runs; /* of all workers; empty: all is in memory */
+    uint64_t count;              /* rows of the result; before that: the limit */
+    ARRAY(SpillFile *) runs;     /* of all workers; empty: all is in memory */
+    ARRAY(RunStretch) stretches; /* of the runs: the morsels */
 } SortStage;
 
 typedef struct SortState {
     Sorter *sorter;
+    size_t bytes; /* as noted in the stage's memory */
     Eval **keys;
     const Vector **values;
 } SortState;
@@ -75,8 +84,8 @@ static Status sort_push(Worker *worker, Stage *stage, void *arg, const Batch *in
     for (uint32_t i = 0; i < self->plan->sort.keys_count; i++)
         TRY(eval_run(worker, state->keys[i], in, &state->values[i]));
     TRY(sorter_add(worker->ctx, state->sorter, in, state->values));
-    if (self->spec.limit == 0 && spill_is_possible(worker->query) &&
-        sorter_bytes(state->sorter) > spill_threshold(worker->query))
+    if (self->spec.limit == 0 && sort_memory_is_full(worker->query, &self->memory,
+                                                     sorter_bytes(state->sorter), &state->bytes))
         TRY(sorter_spill(worker, state->sorter));
 done:
     return st;
@@ -154,40 +163,28 @@ static const StageOps sort_ops = {.name = "sort",
                                   .admit = sort_admit,
                                   .bound = sort_bound};
 
-/* The workers' runs; whoever is free sorts the next. */
-typedef struct Runs {
-    Sorter *sorters[64];
-    uint32_t count;
-    _Atomic uint32_t next;
-} Runs;
-
-static Status sort_runs(Worker *worker, void *arg)
+static Status spill_rest(Worker *worker, void *arg, uint32_t number)
 {
-    Status st = OK;
-    Runs *runs = arg;
-    uint32_t at;
+    const Sorters *sorters = arg;
 
-    while ((at = atomic_fetch_add(&runs->next, 1)) < runs->count)
-        TRY(sorter_sort(worker->ctx, runs->sorters[at]));
-done:
-    return st;
+    return sorter_spill(worker, sorters->list[number]);
 }
 
 /* If any worker has spilled, all do. */
-static Status collect_spilled(Query *query, SortStage *self, const Runs *runs)
+static Status collect_spilled(Query *query, SortStage *self, Sorters sorters)
 {
     Status st = OK;
     bool spilled = false;
 
-    for (uint32_t i = 0; i < runs->count; i++)
-        spilled |= runs->sorters[i]->runs.count > 0;
-    for (uint32_t i = 0; spilled && i < runs->count; i++) {
-        Sorter *sorter = runs->sorters[i];
-        TRY(sorter_spill(query->caller, sorter));
-        for (uint32_t k = 0; k < sorter->runs.count; k++)
-            array_push(query->scope, &self->runs, sorter->runs.data[k]);
+    for (uint32_t i = 0; i < sorters.count; i++)
+        spilled |= sorters.list[i]->runs.count > 0;
+    if (!spilled)
+        return OK;
+    TRY(sort_tasks_run(query, sorters.count, spill_rest, &sorters));
+    for (uint32_t i = 0; i < sorters.count; i++) {
+        for (uint32_t k = 0; k < sorters.list[i]->runs.count; k++)
+            array_push(query->scope, &self->runs, sorters.list[i]->runs.data[k]);
     }
-    self->layout = &runs->sorters[0]->layout;
 done:
     return st;
 }
@@ -201,28 +198,65 @@ static uint64_t total_rows(const SortStage *self)
     return rows;
 }
 
+static SortedRuns runs_of(const SortStage *self)
+{
+    return (SortedRuns){self->order, self->runs.data, self->runs.count};
+}
+
+/* The stretches that may have rows of the result. Without parallel reading they are one. */
+static Status find_stretches(Query *query, SortStage *self)
+{
+    Status st = OK;
+    uint64_t begin = (uint64_t)self->offset, end = begin + self->count;
+    bool in_parallel =
+        self->reads_in_parallel && self->runs.count * RUN_READER_BYTES <= spill_threshold(query);
+    SortedRuns runs = runs_of(self);
+    RunStretch stretch = {0};
+    RunCuts cuts = {0};
+
+    if (self->count == 0)
+        return OK;
+    if (in_parallel || begin > 0)
+        TRY(runs_find_cuts(query->ctx, query->scope, &runs, &cuts));
+    for (uint32_t i = 0; i < cuts.count && cuts.data[i].rows_min < end; i++) {
+        const RunCut *cut = &cuts.data[i];
+
+        if (cut->rows_max <= begin) {
+            stretch.begin = cut;
+        } else if (in_parallel) {
+            array_push(query->scope, &self->stretches, ((RunStretch){stretch.begin, cut}));
+            stretch.begin = cut;
+        }
+    }
+    array_push(query->scope, &self->stretches, stretch);
+done:
+    return st;
+}
+
 static Status sort_complete(Query *query, void *arg)
 {
     Status st = OK;
     SortStage *self = arg;
-    Runs runs = {0};
+    Sorter *list[QUERY_WORKERS_MAX];
+    Sorters sorters = {list, 0};
     uint64_t total, limit = self->count, offset = (uint64_t)self->offset;
 
     for (uint32_t i = 0; i < query->workers_max; i++) {
         SortState *state = stage_state(&self->stage, i);
         if (state)
-            runs.sorters[runs.count++] = state->sorter;
+            list[sorters.count++] = state->sorter;
     }
     self->count = 0;
-    if (runs.count == 0)
+    if (sorters.count == 0)
         goto done;
-    TRY(collect_spilled(query, self, &runs));
+    self->order = &list[0]->order;
+    TRY(collect_spilled(query, self, sorters));
     if (self->runs.count) {
         self->count = MIN(total_rows(self) - MIN(offset, total_rows(self)), limit);
-        goto done;
+        return find_stretches(query, self);
     }
-    TRY(query_parallel(query, runs.count, sort_runs, &runs));
-    TRY(sorters_merge(query->ctx, query->scope, runs.sorters, runs.count, &self->entries, &total));
+    SortWanted wanted = {offset, offset + MIN(limit, UINT64_MAX - offset)};
+    TRY(sorters_sort(query, query->scope, sorters, wanted, &self->entries, &total));
     self->entries += MIN(offset, total);
     self->count = MIN(total - MIN(offset, total), limit);
 done:
@@ -232,8 +266,9 @@ done:
 // --- reading the result -------------------------------------------------------------------------
 
 typedef struct ReadState {
-    uint64_t next;
-    RunMerge *merge; /* of spilled runs; NULL: all is in memory */
+    uint64_t next, end; /* rows of the morsel */
+    RunMerge *merge;    /* of spilled runs; NULL: all is in memory */
+    Scope *scope;       /* of the merge */
     Vector *columns;
     VectorBuffer *buffers;
 } ReadState;
@@ -243,32 +278,59 @@ static SortStage *stage_of(Source *source)
     return (SortStage *)((char *)source - offsetof(SortStage, source));
 }
 
+static uint64_t morsel_rows(const SortStage *self)
+{
+    return self->reads_in_parallel ? MORSEL_ROWS : self->count;
+}
+
 static Status read_prepare(Query *query UNUSED, Source *source, uint32_t *morsels)
 {
-    *morsels = stage_of(source)->count > 0;
+    const SortStage *self = stage_of(source);
+
+    if (self->runs.count)
+        *morsels = self->stretches.count;
+    else
+        *morsels = self->count ? (uint32_t)((self->count - 1) / morsel_rows(self) + 1) : 0;
     return OK;
 }
 
-static Status read_begin(Worker *worker, Source *source, uint32_t morsel UNUSED, void **out)
+/* A stretch may begin before the result does, or after its end. */
+static Status begin_stretch(Worker *worker, const SortStage *self, RunStretch stretch,
+                            ReadState *state)
 {
     Status st = OK;
-    SortStage *self = stage_of(source);
-    uint32_t columns = self->spec.columns_count, skipped;
+    SortedRuns runs = runs_of(self);
+    uint64_t offset = (uint64_t)self->offset, at;
     Tuple tuples[BATCH_ROWS_MAX];
-    ReadState *state = scope_new(worker->scope, ReadState);
 
-    state->columns = scope_new_array(worker->scope, Vector, columns + 1);
-    state->buffers = vector_buffers_new(worker->scope, columns);
-    *out = state;
-    if (self->runs.count == 0)
-        goto done;
-    TRY(run_merge_open(worker->ctx, worker->scope, self->layout, self->runs.data, self->runs.count,
-                       &state->merge));
-    for (uint64_t left = (uint64_t)self->offset; left > 0; left -= skipped)
-        TRY(run_merge_next(worker->ctx, state->merge, tuples, (uint32_t)MIN(left, BATCH_ROWS_MAX),
-                           &skipped));
+    scope_close(state->scope);
+    state->scope = scope_open(worker->scope, "merge");
+    TRY(run_merge_open_stretch(worker->ctx, state->scope, &runs, stretch, &state->merge, &at));
+    for (uint32_t skipped = 1; at < offset && skipped > 0; at += skipped)
+        TRY(run_merge_next(worker->ctx, state->merge, tuples,
+                           (uint32_t)MIN(offset - at, BATCH_ROWS_MAX), &skipped));
+    state->end = self->count;
+    state->next = at < offset ? self->count : MIN(at - offset, self->count);
 done:
     return st;
+}
+
+static Status read_begin(Worker *worker, Source *source, uint32_t morsel, void **out)
+{
+    const SortStage *self = stage_of(source);
+    uint32_t columns = self->spec.columns_count;
+    ReadState *state = *out;
+
+    if (state == NULL) {
+        *out = state = scope_new(worker->scope, ReadState);
+        state->columns = scope_new_array(worker->scope, Vector, columns + 1);
+        state->buffers = vector_buffers_new(worker->scope, columns);
+    }
+    if (self->runs.count)
+        return begin_stretch(worker, self, self->stretches.data[morsel], state);
+    state->next = morsel * morsel_rows(self);
+    state->end = MIN(state->next + morsel_rows(self), self->count);
+    return OK;
 }
 
 static Status read_next(Worker *worker, Source *source, void *arg, Batch *out)
@@ -277,15 +339,15 @@ static Status read_next(Worker *worker, Source *source, void *arg, Batch *out)
     SortStage *self = stage_of(source);
     ReadState *state = arg;
     Tuple tuples[BATCH_ROWS_MAX];
-    uint32_t rows = (uint32_t)MIN(self->count - state->next, BATCH_ROWS_MAX);
+    uint32_t rows = (uint32_t)MIN(state->end - state->next, BATCH_ROWS_MAX);
 
     if (state->merge)
         TRY(run_merge_next(worker->ctx, state->merge, tuples, rows, &rows));
+    else
+        sort_entries_fetch(self->order->layout, self->entries + state->next, rows, tuples);
     *out = (Batch){rows, self->spec.columns_count, state->columns};
-    for (uint32_t i = 0; state->merge == NULL && i < rows; i++)
-        tuples[i] = self->entries[state->next + i].tuple;
     for (uint32_t i = 0; i < self->spec.columns_count && rows; i++)
-        tuple_gather(self->layout, i, tuples, rows, &state->buffers[i], &state->columns[i]);
+        tuple_gather(self->order->layout, i, tuples, rows, &state->buffers[i], &state->columns[i]);
     state->next += rows;
 done:
     return st;
@@ -294,17 +356,21 @@ done:
 static const SourceOps read_ops = {
     .name = "sorted", .prepare = read_prepare, .begin = read_begin, .next = read_next};
 
-static uint32_t *key_columns(Scope *scope, const Plan *plan)
+static void find_key_columns(Scope *scope, SortStage *self)
 {
-    uint32_t *out = scope_new_array(scope, uint32_t, plan->sort.keys_count + 1);
+    uint32_t *columns = scope_new_array(scope, uint32_t, self->spec.keys_count + 1);
 
-    for (uint32_t i = 0; i < plan->sort.keys_count; i++) {
-        const Expr *key = plan->sort.keys[i].expr;
-        if (key->kind != EXPR_COLUMN || key->column.slot < 0)
-            return NULL;
-        out[i] = (uint32_t)key->column.slot;
+    self->key_columns = self->spec.key_columns = columns;
+    for (uint32_t i = 0; i < self->spec.keys_count; i++) {
+        const Expr *key = self->plan->sort.keys[i].expr;
+
+        if (key->kind == EXPR_COLUMN && key->column.slot >= 0) {
+            columns[i] = (uint32_t)key->column.slot;
+        } else {
+            columns[i] = SORT_KEY_COMPUTED;
+            self->key_columns = NULL;
+        }
     }
-    return out;
 }
 
 Status build_sort(Query *query, const Plan *plan, Stage *to)
@@ -336,8 +402,9 @@ Status build_sort_of(Query *query, const Plan *plan, Source *input, Stage *to)
                               .columns_count = child->columns_count,
                               .keys = keys,
                               .keys_count = plan->sort.keys_count};
-    self->key_columns = key_columns(query->scope, plan);
-    self->source = (Source){.ops = &read_ops, .cheap = true};
+    find_key_columns(query->scope, self);
+    self->reads_in_parallel = gate_find(to) != NULL;
+    self->source = (Source){.ops = &read_ops};
     query_add_step(query, sort_prepare, self);
     Stage *entry = stage_init(query, &self->stage, &sort_ops, NULL, false);
     if (input)

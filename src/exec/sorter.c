@@ -1,18 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keys are kept apart from the tuples, behind their length; an entry carries the first 16 bytes so
-// that most comparisons touch nothing else. Merge sort over entries: stable, no worst case. With
-// a limit, rows beyond the best so far are dropped as they come, and now and then the rest is cut
-// and copied into fresh memory.
+// Rows are only appended to the tuples as they come. Entries are made when they are sorted. With a
+// limit, rows beyond the best so far are dropped as they come, and now and then the best are
+// selected and copied into fresh memory. See sorter.h.
 #include "exec/sorter.h"
-#include "base/scratch.h"
 
-#define HEAP_BYTES      (64u << 10)
-#define RUN_ENTRIES     12
-#define ENTRIES_MIN     64
-#define PRUNE_ROWS_MORE 500 /* soon, so that a limit is known soon */
-#define RUNS_JOINED     64
-#define STEP_ENTRIES    (1u << 16) /* between checks for cancellation */
+#include "base/vectorize.h"
+#include "exec/sort/sample_sort.h"
+#include "exec/sort/tasks.h"
+
+#define PRUNE_ROWS_MORE   500 /* soon, so that a limit is known soon */
+#define RUNS_JOINED       64
+#define CACHE_LINE_BYTES  64
+#define FETCHED_BYTES_MAX 256
+#define FETCHED_ROWS      256
+
+/* A normalised key has the direction and the place of NULLs in its bytes. */
+static const KeyColumn normalised_column = {.type = {OID_BYTEA, -1}};
+
+static void init_order(Scope *scope, Sorter *sorter)
+{
+    const SorterSpec *spec = &sorter->spec;
+    uint32_t count = spec->columns_count;
+    SqlType *types = scope_new_array(scope, SqlType, count + spec->keys_count + 1);
+    OrderKey *keys = scope_new_array(scope, OrderKey, spec->keys_count + 1);
+
+    for (uint32_t i = 0; i < count; i++)
+        types[i] = spec->types[i];
+    sorter->key_fields = scope_new_array(scope, uint32_t, spec->keys_count + 1);
+    for (uint32_t i = 0; i < spec->keys_count; i++) {
+        bool is_plain = order_reads_plainly(&spec->keys[i]);
+        uint32_t field = spec->key_columns ? spec->key_columns[i] : SORT_KEY_COMPUTED;
+
+        /* A relabelled column may order otherwise than its own type does. */
+        if (!is_plain || field == SORT_KEY_COMPUTED || types[field].oid != spec->keys[i].type.oid) {
+            field = count++;
+            types[field] = is_plain ? spec->keys[i].type : normalised_column.type;
+        }
+        sorter->key_fields[i] = field;
+    }
+    tuple_layout_init(&sorter->layout, scope, types, count, 0, 0);
+    for (uint32_t i = 0; i < spec->keys_count; i++)
+        keys[i] =
+            order_key_of(order_reads_plainly(&spec->keys[i]) ? &spec->keys[i] : &normalised_column,
+                         &sorter->layout.fields[sorter->key_fields[i]]);
+    sorter->order = (SortOrder){&sorter->layout, keys, spec->keys_count};
+}
 
 Sorter *sorter_new(Scope *scope, const SorterSpec *spec)
 {
@@ -21,112 +54,77 @@ Sorter *sorter_new(Scope *scope, const SorterSpec *spec)
     sorter->spec = *spec;
     sorter->scopes[0] = scope_open(scope, "sort");
     sorter->scopes[1] = spec->limit ? scope_open(scope, "sort") : NULL;
-    tuple_layout_init(&sorter->layout, scope, spec->types, spec->columns_count, 0, 0);
+    init_order(scope, sorter);
     tuple_buffer_init(&sorter->tuples, sorter->scopes[0], &sorter->layout);
-    sorter->batch_tuples = scope_new_scratch(scope, Tuple, BATCH_ROWS_MAX);
-    sorter->buffers = vector_buffers_new(scope, spec->columns_count);
-    strbuf_init_in(&sorter->key, scope);
+    sorter->key_values = scope_new_array(scope, const Vector *, spec->keys_count + 1);
+    sorter->fields = scope_new_array(scope, Vector, sorter->layout.fields_count + 1);
+    sorter->buffers = vector_buffers_new(scope, sorter->layout.fields_count);
+    strbuf_init_in(&sorter->normalised, scope);
     return sorter;
 }
 
-void sort_entry_set_prefix(SortEntry *entry, uint32_t length)
+void sorter_clear(Sorter *sorter)
 {
-    uint32_t end = MIN(length, sizeof entry->prefix);
-    uint64_t first = 0, last;
-
-    if (end <= sizeof first) {
-        for (uint32_t i = 0; i < end; i++)
-            first |= (uint64_t)entry->key[i] << (56 - 8 * i);
-        entry->prefix[0] = first;
-        entry->prefix[1] = 0;
-        return;
-    }
-    memcpy(&first, entry->key, sizeof first);
-    memcpy(&last, entry->key + end - sizeof last, sizeof last);
-    entry->prefix[0] = __builtin_bswap64(first);
-    entry->prefix[1] = __builtin_bswap64(last) << 8 * (sizeof entry->prefix - end);
-}
-
-int sort_key_compare(const uint8_t *a, const uint8_t *b)
-{
-    uint32_t a_length = sort_key_length(a), b_length = sort_key_length(b);
-    int order = memcmp(a, b, MIN(a_length, b_length));
-
-    return order ? order : (a_length > b_length) - (a_length < b_length);
+    scope_reset(sorter->scopes[sorter->current]);
+    tuple_buffer_init(&sorter->tuples, sorter->scopes[sorter->current], &sorter->layout);
+    sorter->entries = NULL;
+    sorter->threshold = NULL;
+    sorter->count = 0;
 }
 
 // --- adding -------------------------------------------------------------------------------------
 
-static Status keep_key(Ctx *ctx, Sorter *sorter, SortEntry *entry)
+/* Appends the normalised keys of the rows to the buffer. Their views get only their lengths, since
+   the buffer may still move. */
+static void normalise_key(Sorter *sorter, uint32_t key, const Vector *values, const uint32_t *rows,
+                          uint32_t count)
 {
-    Status st = OK;
-    uint32_t length = (uint32_t)sorter->key.len;
-    size_t bytes = sizeof length + length;
-    void *memory;
+    uint32_t field = sorter->key_fields[key];
 
-    if (bytes > sorter->heap_left) {
-        size_t piece = MAX(bytes, sorter->count < 64 ? 1024 : HEAP_BYTES);
-        TRY(scope_alloc_data(ctx, sorter->scopes[sorter->current], piece, &memory));
-        sorter->heap = memory;
-        sorter->heap_left = piece;
+    vector_buffer_flat(&sorter->buffers[field], normalised_column.type, rows[count - 1] + 1,
+                       &sorter->fields[field]);
+    StrView *views = sorter->fields[field].values;
+    for (uint32_t i = 0; i < count; i++) {
+        size_t start = sorter->normalised.len;
+
+        key_append(&sorter->normalised, &sorter->spec.keys[key], values, rows[i]);
+        views[rows[i]].len = (uint32_t)(sorter->normalised.len - start);
     }
-    memcpy(sorter->heap, &length, sizeof length);
-    if (length) /* none: rows without an order, in a window */
-        memcpy(sorter->heap + sizeof length, sorter->key.ptr, length);
-    entry->key = (uint8_t *)sorter->heap + sizeof length;
-    sorter->heap += bytes;
-    sorter->heap_left -= bytes;
-done:
-    return st;
 }
 
-static Status reserve_entries(Ctx *ctx, Sorter *sorter, uint64_t more)
+/* Sets key_values, and the fields that keys have for themselves. REQUIRES: there are rows. */
+static void prepare_keys(Sorter *sorter, const Vector *const *keys, const uint32_t *rows,
+                         uint32_t count)
 {
-    Status st = OK;
-    uint64_t capacity = MAX(sorter->capacity, ENTRIES_MIN);
-    void *memory;
+    const SorterSpec *spec = &sorter->spec;
+    size_t at = 0;
 
-    if (sorter->count + more <= sorter->capacity)
-        goto done;
-    while (capacity < sorter->count + more)
-        capacity *= 2;
-    Scope *scope = scope_open(sorter->scopes[sorter->current], "entries");
-    TRY(scope_alloc_data(ctx, scope, capacity * sizeof(SortEntry), &memory));
-    if (sorter->count) {
-        memcpy(memory, sorter->entries, sorter->count * sizeof(SortEntry));
-        scope_close(sorter->entries_scope);
+    strbuf_clear(&sorter->normalised);
+    for (uint32_t i = 0; i < spec->keys_count; i++) {
+        sorter->key_values[i] = &sorter->fields[sorter->key_fields[i]];
+        if (order_reads_plainly(&spec->keys[i]))
+            sorter->fields[sorter->key_fields[i]] = *keys[i];
+        else
+            normalise_key(sorter, i, keys[i], rows, count);
     }
-    sorter->entries = memory;
-    sorter->entries_scope = scope;
-    sorter->capacity = capacity;
-done:
-    return st;
-}
+    for (uint32_t i = 0; i < spec->keys_count && at < sorter->normalised.len; i++) {
+        if (order_reads_plainly(&spec->keys[i]))
+            continue;
+        for (uint32_t k = 0; k < count; k++) {
+            StrView *view = (StrView *)sorter->key_values[i]->values + rows[k];
 
-/* The row's key into sorter->key; false if it lies beyond the threshold. */
-static bool make_key(Sorter *sorter, const Vector *const *keys, uint32_t row)
-{
-    strbuf_clear(&sorter->key);
-    for (uint32_t i = 0; i < sorter->spec.keys_count; i++)
-        key_append(&sorter->key, &sorter->spec.keys[i], keys[i], row);
-    Str key = strbuf_str(&sorter->key);
-
-    if (sorter->threshold == NULL)
-        return true;
-    Str last = {(const char *)sorter->threshold, sort_key_length(sorter->threshold)};
-    return str_compare(key, last) < 0;
+            *view = strview_make(sorter->normalised.ptr + at, view->len);
+            at += view->len;
+        }
+    }
 }
 
 uint32_t sorter_admit(Sorter *sorter, const Vector *const *keys, uint32_t *rows, uint32_t count)
 {
-    uint32_t kept = 0;
-
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t row = rows[i];
-        rows[kept] = row;
-        kept += make_key(sorter, keys, row);
-    }
-    return kept;
+    if (count == 0 || sorter->threshold == NULL)
+        return count;
+    prepare_keys(sorter, keys, rows, count);
+    return order_select_before(&sorter->order, sorter->key_values, sorter->threshold, rows, count);
 }
 
 bool sorter_bound(const Sorter *sorter, uint32_t column, Datum *out)
@@ -134,19 +132,38 @@ bool sorter_bound(const Sorter *sorter, uint32_t column, Datum *out)
     const TupleField *field = &sorter->layout.fields[column];
 
     if (sorter->threshold == NULL || field->phys == PHYS_STRING ||
-        tuple_field_is_null(field, sorter->threshold_tuple) ||
-        value_payload(field->phys, sorter->threshold_tuple + field->offset))
+        tuple_field_is_null(field, sorter->threshold) ||
+        value_payload(field->phys, sorter->threshold + field->offset))
         return false;
     *out = (Datum){.type = field->type};
-    memcpy(out->bytes, sorter->threshold_tuple + field->offset, phys_size[field->phys]);
+    memcpy(out->bytes, sorter->threshold + field->offset, phys_size[field->phys]);
     return true;
 }
 
-/* For a batch at a time, since a key that was just copied is slow to read. */
-static void complete_entry(SortEntry *entry, Tuple tuple)
+/* REQUIRES: the keys of the rows are prepared. */
+static Status append_rows(Ctx *ctx, Sorter *sorter, const Batch *batch, const uint32_t *rows,
+                          uint32_t count)
 {
-    entry->tuple = tuple;
-    sort_entry_set_prefix(entry, sort_key_length(entry->key));
+    Tuple tuples[BATCH_ROWS_MAX];
+    Batch fields = {batch->rows_count, sorter->layout.fields_count, sorter->fields};
+
+    for (uint32_t i = 0; i < sorter->spec.columns_count; i++)
+        sorter->fields[i] = batch->columns[i];
+    Status st =
+        tuple_buffer_append(ctx, &sorter->tuples, &fields, &(TupleRows){tuples, rows, count});
+    sorter->entries = NULL;
+    sorter->count = sorter->tuples.count;
+    return st;
+}
+
+Status sorter_add_rows(Ctx *ctx, Sorter *sorter, const Batch *batch, const Vector *const *keys,
+                       const uint32_t *rows, uint32_t count)
+{
+    ASSERT(sorter->spec.limit == 0);
+    if (count == 0)
+        return OK;
+    prepare_keys(sorter, keys, rows, count);
+    return append_rows(ctx, sorter, batch, rows, count);
 }
 
 static Status prune(Ctx *ctx, Sorter *sorter);
@@ -154,22 +171,18 @@ static Status prune(Ctx *ctx, Sorter *sorter);
 Status sorter_add(Ctx *ctx, Sorter *sorter, const Batch *batch, const Vector *const *keys)
 {
     Status st = OK;
-    uint32_t rows[BATCH_ROWS_MAX], count = 0;
-    uint64_t first = sorter->count;
+    uint32_t rows[BATCH_ROWS_MAX], count = batch->rows_count;
 
     TRY(ctx_check_cancel(ctx));
-    TRY(reserve_entries(ctx, sorter, batch->rows_count));
-    for (uint32_t row = 0; row < batch->rows_count; row++) {
-        if (!make_key(sorter, keys, row))
-            continue;
-        TRY(keep_key(ctx, sorter, &sorter->entries[sorter->count + count]));
-        rows[count++] = row;
-    }
-    TupleRows kept = {.tuples = sorter->batch_tuples, .rows = rows, .count = count};
-    TRY(tuple_buffer_append(ctx, &sorter->tuples, batch, &kept));
-    for (uint32_t i = 0; i < count; i++)
-        complete_entry(&sorter->entries[first + i], sorter->batch_tuples[rows[i]]);
-    sorter->count += count;
+    if (count == 0)
+        return OK;
+    for (uint32_t row = 0; row < count; row++)
+        rows[row] = row;
+    prepare_keys(sorter, keys, rows, count);
+    if (sorter->threshold)
+        count =
+            order_select_before(&sorter->order, sorter->key_values, sorter->threshold, rows, count);
+    TRY(append_rows(ctx, sorter, batch, rows, count));
     if (sorter->spec.limit && sorter->count >= 2 * sorter->spec.limit + PRUNE_ROWS_MORE)
         TRY(prune(ctx, sorter));
 done:
@@ -178,137 +191,184 @@ done:
 
 // --- sorting ------------------------------------------------------------------------------------
 
-static void insertion_sort(SortEntry *entries, uint64_t count)
-{
-    for (uint64_t i = 1; i < count; i++) {
-        SortEntry moved = entries[i];
-        uint64_t at = i;
-        for (; at > 0 && sort_entry_compare(&entries[at - 1], &moved) > 0; at--)
-            entries[at] = entries[at - 1];
-        entries[at] = moved;
-    }
-}
-
-static Status merge_runs(Ctx *ctx, const SortEntry *a, const SortEntry *a_end,
-                         const SortEntry *b_end, SortEntry *out)
-{
-    const SortEntry *b = a_end;
-
-    while (a < a_end && b < b_end) {
-        const SortEntry *a_stop = a + MIN(a_end - a, STEP_ENTRIES),
-                        *b_stop = b + MIN(b_end - b, STEP_ENTRIES);
-        if (ctx_check_cancel(ctx) != OK)
-            return E_QUERY_CANCELED;
-        while (a < a_stop && b < b_stop) {
-            uint128_t x = (uint128_t)a->prefix[0] << 64 | a->prefix[1];
-            uint128_t y = (uint128_t)b->prefix[0] << 64 | b->prefix[1];
-            ptrdiff_t takes_b = x == y ? sort_entry_compare(a, b) > 0 : x > y;
-
-            *out++ = a[(b - a) & -takes_b]; /* a branch would be mispredicted */
-            a += !takes_b;
-            b += takes_b;
-        }
-    }
-    memcpy(out, a, (size_t)(a_end - a) * sizeof *a);
-    memcpy(out + (a_end - a), b, (size_t)(b_end - b) * sizeof *b);
-    return OK;
-}
-
-static Status merge_sort(Ctx *ctx, Scope *scope, SortEntry *entries, uint64_t count)
+/* Room for an entry for each row of the sorters. */
+static Status allocate_entries(Ctx *ctx, Scope *scope, Sorters sorters, SortEntry **out,
+                               uint64_t *count)
 {
     Status st = OK;
-    SortEntry *from = entries, *to;
     void *memory;
 
-    for (uint64_t i = 0; i < count; i += RUN_ENTRIES) {
-        if (i)
-            TRY(ctx_check_cancel(ctx));
-        insertion_sort(entries + i, MIN(RUN_ENTRIES, count - i));
-    }
-    if (count <= RUN_ENTRIES)
-        goto done;
-    TRY(scope_alloc_data(ctx, scope, count * sizeof *to, &memory));
-    to = memory;
-    for (uint64_t run = RUN_ENTRIES; run < count; run *= 2) {
-        for (uint64_t i = 0; i < count; i += 2 * run) {
-            const SortEntry *middle = from + MIN(i + run, count);
-            TRY(merge_runs(ctx, from + i, middle, from + MIN(i + 2 * run, count), to + i));
-        }
-        SortEntry *swap = from;
-        from = to;
-        to = swap;
-    }
-    if (from != entries)
-        memcpy(entries, from, count * sizeof *entries);
+    *count = 0;
+    for (uint32_t i = 0; i < sorters.count; i++)
+        *count += sorters.list[i]->tuples.count;
+    if (*count >= UINT32_MAX)
+        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "too many rows to sort in memory");
+    TRY(scope_alloc_data(ctx, scope, *count * sizeof(SortEntry), &memory));
+    *out = memory;
 done:
+    return st;
+}
+
+/* Returns the end of the entries that it wrote. */
+static SortEntry *list_tuples(const Sorter *sorter, SortEntry *to)
+{
+    size_t width = sorter->layout.tuple_bytes;
+
+    for (const TupleChunk *chunk = sorter->tuples.first; chunk; chunk = chunk->next) {
+        for (uint32_t i = 0; i < chunk->count; i++)
+            *to++ = (SortEntry){.tuple = chunk->tuples + i * width};
+    }
+    return to;
+}
+
+static Status sort_alone(Ctx *ctx, Scope *scope, Sorters sorters, SortWanted wanted,
+                         SortEntry **out, uint64_t *count)
+{
+    Status st = OK;
+    Scope *scratch = scope_open(scope, "sort");
+    RadixSort sort = {.wanted = wanted};
+
+    TRY(allocate_entries(ctx, scope, sorters, out, count));
+    if (*count == 0)
+        goto done;
+    SortEntry *end = sort.entries = *out;
+    for (uint32_t i = 0; i < sorters.count; i++)
+        end = list_tuples(sorters.list[i], end);
+    sort.order = &sorters.list[0]->order;
+    TRY(allocate_entries(ctx, scratch, sorters, &sort.scratch, count));
+    TRY(radix_sort(ctx, &sort, (SortRange){.end = (uint32_t)*count}));
+done:
+    scope_close(scratch);
+    return st;
+}
+
+Status sorters_merge(Ctx *ctx, Scope *scope, Sorter *const *sorters, uint32_t count,
+                     SortEntry **out, uint64_t *out_count)
+{
+    SortWanted wanted = SORT_WANTS_ALL;
+
+    if (count == 1 && sorters[0]->entries) {
+        *out = sorters[0]->entries;
+        *out_count = sorters[0]->count;
+        return OK;
+    }
+    if (count && sorters[0]->spec.limit)
+        wanted.end = sorters[0]->spec.limit;
+    Status st = sort_alone(ctx, scope, (Sorters){sorters, count}, wanted, out, out_count);
+    *out_count = MIN(*out_count, wanted.end);
     return st;
 }
 
 Status sorter_sort(Ctx *ctx, Sorter *sorter)
 {
-    Status st = OK;
-    Scope *scope = scope_open(sorter->scopes[sorter->current], "merge");
-
-    TRY(merge_sort(ctx, scope, sorter->entries, sorter->count));
-    if (sorter->spec.limit && sorter->count > sorter->spec.limit)
-        sorter->count = sorter->spec.limit;
-done:
-    scope_close(scope);
-    return st;
+    return sorters_merge(ctx, sorter->scopes[sorter->current], &sorter, 1, &sorter->entries,
+                         &sorter->count);
 }
 
-/* Copies the kept tuples and keys into the other scope. */
-static Status move_kept(Ctx *ctx, Sorter *sorter, const SortEntry *from, uint64_t count)
+typedef struct Listing {
+    Sorters sorters;
+    SortEntry *entries;
+} Listing;
+
+static Status list_sorter(Worker *worker UNUSED, void *arg, uint32_t number)
+{
+    const Listing *listing = arg;
+    SortEntry *to = listing->entries;
+
+    for (uint32_t i = 0; i < number; i++)
+        to += listing->sorters.list[i]->tuples.count;
+    list_tuples(listing->sorters.list[number], to);
+    return OK;
+}
+
+Status sorters_sort(Query *query, Scope *scope, Sorters sorters, SortWanted wanted, SortEntry **out,
+                    uint64_t *out_count)
 {
     Status st = OK;
-    Tuple tuples[BATCH_ROWS_MAX];
-    uint32_t rows[BATCH_ROWS_MAX];
-    Vector *columns =
-        scope_new_array(sorter->scopes[sorter->current], Vector, sorter->spec.columns_count + 1);
-    TupleRows made = {.tuples = sorter->batch_tuples, .rows = rows};
+    Listing listing = {.sorters = sorters};
+    uint64_t count = 0;
 
-    TRY(reserve_entries(ctx, sorter, count));
-    for (uint64_t first = 0; first < count; first += made.count) {
-        TRY(ctx_check_cancel(ctx));
-        made.count = (uint32_t)MIN(count - first, BATCH_ROWS_MAX);
-        for (uint32_t i = 0; i < made.count; i++) {
-            rows[i] = i;
-            tuples[i] = from[first + i].tuple;
-            strbuf_clear(&sorter->key);
-            strbuf_append(&sorter->key, from[first + i].key, sort_key_length(from[first + i].key));
-            TRY(keep_key(ctx, sorter, &sorter->entries[first + i]));
-        }
-        for (uint32_t i = 0; i < sorter->spec.columns_count; i++)
-            tuple_gather(&sorter->layout, i, tuples, made.count, &sorter->buffers[i], &columns[i]);
-        Batch batch = {made.count, sorter->spec.columns_count, columns};
-        TRY(tuple_buffer_append(ctx, &sorter->tuples, &batch, &made));
-        for (uint32_t i = 0; i < made.count; i++)
-            complete_entry(&sorter->entries[first + i], sorter->batch_tuples[i]);
-    }
-    sorter->count = count;
+    for (uint32_t i = 0; i < sorters.count; i++)
+        count += sorters.list[i]->tuples.count;
+    if (count < SAMPLE_SORT_ROWS_MIN || sorters.list[0]->order.keys_count == 0)
+        return sort_alone(query->ctx, scope, sorters, wanted, out, out_count);
+    Scope *scratch = scope_open(scope, "sort");
+    TRY(allocate_entries(query->ctx, scope, sorters, out, out_count));
+    TRY(allocate_entries(query->ctx, scratch, sorters, &listing.entries, &count));
+    TRY(sort_tasks_run(query, sorters.count, list_sorter, &listing));
+    TRY(sample_sort(query, &(SampleSortSpec){.order = &sorters.list[0]->order,
+                                             .input = listing.entries,
+                                             .output = *out,
+                                             .count = (uint32_t)count,
+                                             .wanted = wanted}));
 done:
+    scope_close(scratch);
     return st;
 }
 
+void sort_entries_fetch(const TupleLayout *layout, const SortEntry *entries, uint32_t count,
+                        Tuple *out)
+{
+    uint32_t last = MIN(layout->tuple_bytes, FETCHED_BYTES_MAX) - 1;
+
+    for (uint32_t i = 0; i < count; i++) {
+        out[i] = entries[i].tuple;
+        for (uint32_t at = 0; at < last; at += CACHE_LINE_BYTES)
+            prefetch_far(out[i] + at);
+        prefetch_far(out[i] + last);
+    }
+    for (uint32_t k = 0; k < layout->fields_count; k++) {
+        const TupleField *field = &layout->fields[k];
+
+        for (uint32_t i = 0; field->phys == PHYS_STRING && i < count; i++) {
+            const StrView *view = (const StrView *)(out[i] + field->offset);
+
+            if (view->len > STRVIEW_INLINE_MAX) {
+                prefetch_far(view->ptr);
+                prefetch_far(view->ptr + MIN(view->len, CACHE_LINE_BYTES) - 1);
+            }
+        }
+    }
+}
+
+/* Keeps only the rows within the limit. They need not be in order, apart from the last one. */
 static Status prune(Ctx *ctx, Sorter *sorter)
 {
     Status st = OK;
     Scope *old = sorter->scopes[sorter->current];
+    uint64_t limit = sorter->spec.limit, count;
+    Tuple tuples[FETCHED_ROWS];
+    SortEntry *entries;
 
-    TRY(sorter_sort(ctx, sorter));
-    const SortEntry *kept = sorter->entries;
-    uint64_t count = sorter->count;
+    TRY(sort_alone(ctx, old, (Sorters){&sorter, 1}, (SortWanted){limit - 1, limit}, &entries,
+                   &count));
     sorter->current = !sorter->current;
-    tuple_buffer_init(&sorter->tuples, sorter->scopes[sorter->current], &sorter->layout);
-    sorter->entries = NULL;
-    sorter->count = sorter->capacity = 0;
-    sorter->heap_left = 0;
-    TRY(move_kept(ctx, sorter, kept, count));
-    sorter->threshold = sorter->entries[count - 1].key;
-    sorter->threshold_tuple = sorter->entries[count - 1].tuple;
+    sorter_clear(sorter);
+    for (uint64_t first = 0; first < limit; first += FETCHED_ROWS) {
+        uint32_t rows = (uint32_t)MIN(limit - first, FETCHED_ROWS);
+
+        TRY(ctx_check_cancel(ctx));
+        sort_entries_fetch(&sorter->layout, entries + first, rows, tuples);
+        for (uint32_t i = 0; i < rows; i++)
+            TRY(tuple_buffer_copy(ctx, &sorter->tuples, tuples[i], &sorter->threshold));
+    }
+    sorter->count = limit;
     scope_reset(old);
 done:
     return st;
+}
+
+// --- spilling -----------------------------------------------------------------------------------
+
+bool sort_memory_is_full(const Query *query, SortMemory *memory, size_t bytes, size_t *noted)
+{
+    if (!spill_is_possible(query))
+        return false;
+    size_t share = spill_threshold(query), change = bytes - *noted;
+    size_t total = atomic_fetch_add_explicit(&memory->bytes, change, memory_order_relaxed) + change;
+
+    *noted = bytes;
+    return bytes > share && total / query->workers_max > share;
 }
 
 /* Many files would take as many descriptors and buffers: the newest that have been joined equally
@@ -323,7 +383,7 @@ static Status add_run(Worker *worker, Sorter *sorter, SpillFile *run)
     while (sorter->runs.count >= RUNS_JOINED &&
            sorter->levels.data[sorter->runs.count - RUNS_JOINED] == level) {
         uint32_t first = sorter->runs.count - RUNS_JOINED;
-        TRY(runs_join(worker, &sorter->layout, sorter->runs.data + first, RUNS_JOINED, &run));
+        TRY(runs_join(worker, &sorter->order, sorter->runs.data + first, RUNS_JOINED, &run));
         sorter->runs.count = sorter->levels.count = first + 1;
         sorter->runs.data[first] = run;
         sorter->levels.data[first] = ++level;
@@ -335,63 +395,23 @@ done:
 Status sorter_spill(Worker *worker, Sorter *sorter)
 {
     Status st = OK;
+    Tuple tuples[FETCHED_ROWS];
     SpillFile *run;
 
     if (sorter->count == 0)
         goto done;
     TRY(sorter_sort(worker->ctx, sorter));
     TRY(spill_file_open(worker, worker->scope, &sorter->layout, &run));
-    for (uint64_t i = 0; i < sorter->count; i++) {
-        const uint8_t *key = sorter->entries[i].key;
-        Str text = {(const char *)key, sort_key_length(key)};
-        TRY(spill_write(worker->ctx, run, sorter->entries[i].tuple, text));
+    for (uint64_t first = 0; first < sorter->count; first += FETCHED_ROWS) {
+        uint32_t rows = (uint32_t)MIN(sorter->count - first, FETCHED_ROWS);
+
+        sort_entries_fetch(&sorter->layout, sorter->entries + first, rows, tuples);
+        for (uint32_t i = 0; i < rows; i++)
+            TRY(spill_write_marked(worker->ctx, worker->scope, run, tuples[i]));
     }
     TRY(spill_finish(worker->ctx, run));
+    sorter_clear(sorter);
     TRY(add_run(worker, sorter, run));
-    scope_reset(sorter->scopes[sorter->current]);
-    tuple_buffer_init(&sorter->tuples, sorter->scopes[sorter->current], &sorter->layout);
-    sorter->entries = NULL;
-    sorter->count = sorter->capacity = 0;
-    sorter->heap_left = 0;
-done:
-    return st;
-}
-
-// --- merging ------------------------------------------------------------------------------------
-
-Status sorters_merge(Ctx *ctx, Scope *scope, Sorter *const *sorters, uint32_t count,
-                     SortEntry **out, uint64_t *out_count)
-{
-    Status st = OK;
-    uint64_t at[64] = {0}, total = 0;
-    void *memory;
-
-    ASSERT(count <= ARRAY_COUNT(at));
-    for (uint32_t i = 0; i < count; i++)
-        total += sorters[i]->count;
-    *out = count ? sorters[0]->entries : NULL;
-    *out_count = total;
-    if (count <= 1 || total == 0)
-        goto done;
-    TRY(scope_alloc_data(ctx, scope, total * sizeof(SortEntry), &memory));
-    *out = memory;
-    for (uint64_t i = 0; i < total; i++) {
-        const SortEntry *best = NULL;
-        uint32_t best_at = 0;
-        if (i % STEP_ENTRIES == 0)
-            TRY(ctx_check_cancel(ctx));
-        for (uint32_t k = 0; k < count; k++) {
-            const SortEntry *next = &sorters[k]->entries[at[k]];
-            if (at[k] == sorters[k]->count || (best && sort_entry_compare(best, next) <= 0))
-                continue;
-            best = next;
-            best_at = k;
-        }
-        (*out)[i] = *best;
-        at[best_at]++;
-    }
-    if (sorters[0]->spec.limit)
-        *out_count = MIN(total, sorters[0]->spec.limit);
 done:
     return st;
 }

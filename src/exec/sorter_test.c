@@ -161,7 +161,7 @@ static void runs_on_disk_are_merged(void **state)
     add_rows(f, sorter, 1500);
     assert_int_equal(sorter_spill(f->query->caller, sorter), OK);
     assert_true(sorter->runs.count > 2);
-    assert_int_equal(run_merge_open(&f->ctx, f->scope, &sorter->layout, sorter->runs.data,
+    assert_int_equal(run_merge_open(&f->ctx, f->scope, &sorter->order, sorter->runs.data,
                                     sorter->runs.count, &merge),
                      OK);
     memcpy(sorted, f->rows, sizeof sorted);

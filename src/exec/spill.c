@@ -28,6 +28,9 @@ struct SpillFile {
     uint64_t rows;
     uint64_t read_at; /* of the file: behind the buffer */
     size_t at;        /* in the buffer */
+    ARRAY(SpillMark) marks;
+    TupleBuffer marked;    /* their tuples */
+    uint64_t marked_bytes; /* plain_bytes at the last mark */
 };
 
 typedef struct BlockHead {
@@ -36,7 +39,7 @@ typedef struct BlockHead {
 
 typedef struct RecordHead {
     uint32_t string_bytes;
-    uint32_t key_bytes; /* directly before the key, as in memory: sort_key_length */
+    uint32_t key_bytes;
 } RecordHead;
 
 bool spill_is_possible(const Query *query)
@@ -280,6 +283,67 @@ Status spill_read(Ctx *ctx, SpillFile *file, TupleBuffer *into, Tuple *out, Str 
     file->at += record;
 done:
     return st;
+}
+
+// --- marks --------------------------------------------------------------------------------------
+
+#define MARK_BYTES_MIN (4 * BLOCK_BYTES)
+#define MARK_SHARE     1000
+
+static size_t mark_bytes(const TupleLayout *layout, Tuple tuple)
+{
+    size_t bytes = sizeof(SpillMark) + layout->tuple_bytes;
+    StrView *view;
+
+    for (uint32_t i = 0; i < layout->fields_count; i++) {
+        if (long_string(&layout->fields[i], tuple, &view))
+            bytes += view->len;
+    }
+    return bytes;
+}
+
+Status spill_write_marked(Ctx *ctx, Scope *scope, SpillFile *file, Tuple tuple)
+{
+    Status st = OK;
+    uint64_t since = file->plain_bytes - file->marked_bytes;
+
+    /* A row begins a block if the buffer is empty. */
+    if (file->buffer.len == 0 && since >= MARK_BYTES_MIN &&
+        since >= MARK_SHARE * mark_bytes(file->layout, tuple)) {
+        SpillMark mark = {.offset = file->bytes, .row = file->rows};
+
+        if (file->marks.count == 0)
+            tuple_buffer_init(&file->marked, scope, file->layout);
+        TRY(tuple_buffer_copy(ctx, &file->marked, tuple, &mark.tuple));
+        array_push(scope, &file->marks, mark);
+        file->marked_bytes = file->plain_bytes;
+    }
+    TRY(spill_write(ctx, file, tuple, (Str){0}));
+done:
+    return st;
+}
+
+const SpillMark *spill_marks(const SpillFile *file, uint32_t *count)
+{
+    *count = file->marks.count;
+    return file->marks.data;
+}
+
+static void free_buffer(void *buffer)
+{
+    strbuf_free(buffer);
+}
+
+SpillFile *spill_reader_open(Scope *scope, const SpillFile *file, const SpillMark *mark)
+{
+    SpillFile *reader = scope_new(scope, SpillFile);
+
+    *reader = (SpillFile){.layout = file->layout,
+                          .file = file->file,
+                          .bytes = file->bytes,
+                          .read_at = mark ? mark->offset : 0};
+    scope_defer(scope, free_buffer, &reader->buffer);
+    return reader;
 }
 
 // --- partitions ---------------------------------------------------------------------------------

@@ -38,6 +38,20 @@ uint64_t spill_plain_bytes(const SpillFile *file);
 Status spill_rewind(Ctx *ctx, SpillFile *file);
 Status spill_read(Ctx *ctx, SpillFile *file, TupleBuffer *into, Tuple *out, Str *key, bool *found);
 
+/* A row at which reading can begin. */
+typedef struct SpillMark {
+    uint64_t offset, row;
+    Tuple tuple; /* a copy of it */
+} SpillMark;
+
+/* As spill_write, but now and then the row gets a mark, in `scope`. Marks take at most a thousandth
+   of the bytes written. */
+Status spill_write_marked(Ctx *ctx, Scope *scope, SpillFile *file, Tuple tuple);
+const SpillMark *spill_marks(const SpillFile *file, uint32_t *count);
+/* A further reader of a finished file, for any thread. It begins at the mark, or with NULL at the
+   start. It ends with `scope`, and must not be closed. */
+SpillFile *spill_reader_open(Scope *scope, const SpillFile *file, const SpillMark *mark);
+
 /* A worker's files by partition, opened when first written. */
 typedef struct SpillSet {
     const TupleLayout *layout;

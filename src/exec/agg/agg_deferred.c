@@ -234,7 +234,8 @@ static Status feed_runs(Feed *feed, Sorter *const *sorters, uint32_t count)
             array_push(worker->scope, &runs, sorters[i]->runs.data[k]);
     }
     feed->layout = &sorters[0]->layout;
-    TRY(run_merge_open(worker->ctx, worker->scope, feed->layout, runs.data, runs.count, &merge));
+    TRY(run_merge_open(worker->ctx, worker->scope, &sorters[0]->order, runs.data, runs.count,
+                       &merge));
     do {
         TRY(run_merge_next(worker->ctx, merge, feed->tuples, BATCH_ROWS_MAX, &feed->count));
         count = feed->count;

@@ -96,7 +96,6 @@ static Status extract_parts(Worker *worker, void *arg)
         TRY(index_rows_scan(&self->rows, sort->parts[part], group_batch, self));
         TRY(term_groups_flush(self->groups));
     }
-    TRY(sorter_sort(worker->ctx, term_groups_sorter(self->groups)));
 done:
     return st;
 }
@@ -140,14 +139,14 @@ static Status open_merge(InvertedSort *self)
         has_spilled |= sorters[count++]->runs.count > 0;
     }
     if (!has_spilled)
-        return sorters_merge(query->ctx, query->scope, sorters, count, &self->blocks,
-                             &self->blocks_count);
+        return sorters_sort(query, query->scope, (Sorters){sorters, count}, SORT_WANTS_ALL,
+                            &self->blocks, &self->blocks_count);
     for (uint32_t i = 0; i < count; i++) {
         TRY(sorter_spill(query->caller, sorters[i]));
         for (uint32_t k = 0; k < sorters[i]->runs.count; k++)
             array_push(query->scope, &runs, sorters[i]->runs.data[k]);
     }
-    TRY(run_merge_open(query->ctx, query->scope, self->layout, runs.data, runs.count,
+    TRY(run_merge_open(query->ctx, query->scope, &sorters[0]->order, runs.data, runs.count,
                        &self->merge));
 done:
     return st;

@@ -223,6 +223,7 @@ static Status write_entries(Build *build, const EntryBatch *batch)
 static Status sort_table(Build *build)
 {
     static const KeyColumn by_key = {.type = {.oid = OID_BYTEA, .typmod = -1}};
+    static const uint32_t key_column = ENTRY_KEY;
     static const SqlType types[ENTRY_COLUMNS] = {{OID_BYTEA, -1}, {OID_BYTEA, -1}};
     Status st = OK;
     Worker *worker = build->rows.writer.worker;
@@ -230,6 +231,7 @@ static Status sort_table(Build *build)
     Sorter *sorter = build->sorter = sorter_new(scope, &(SorterSpec){.types = types,
                                                                      .columns_count = ENTRY_COLUMNS,
                                                                      .keys = &by_key,
+                                                                     .key_columns = &key_column,
                                                                      .keys_count = 1});
 
     build->keys = scope_new_array(scope, StrView, BATCH_ROWS_MAX);
@@ -241,7 +243,7 @@ static Status sort_table(Build *build)
     if (sorter->runs.count == 0)
         return sorter_sort(worker->ctx, sorter);
     TRY(sorter_spill(worker, sorter));
-    TRY(run_merge_open(worker->ctx, scope, &sorter->layout, sorter->runs.data, sorter->runs.count,
+    TRY(run_merge_open(worker->ctx, scope, &sorter->order, sorter->runs.data, sorter->runs.count,
                        &build->merge));
 done:
     return st;

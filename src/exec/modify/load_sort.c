@@ -11,6 +11,7 @@ struct LoadSort {
     Worker *worker;
     Scope *scope;
     uint32_t columns_count; /* with the key, which is the last */
+    uint32_t key_column;
     Sorter *sorters[2];
     uint32_t filling; /* which of them takes rows */
     /* The other one, while it is written. */
@@ -100,11 +101,13 @@ LoadSort *load_sort_new(RowWriter *writer)
     SorterSpec spec = {.types = types,
                        .columns_count = table->columns_count + 1,
                        .keys = &key_column,
+                       .key_columns = &self->key_column,
                        .keys_count = 1};
 
     for (uint32_t i = 0; i < table->columns_count; i++)
         types[i] = table->columns[i].type;
     types[table->columns_count] = key_column.type;
+    self->key_column = table->columns_count;
     self->worker = worker;
     self->scope = scope;
     self->columns_count = spec.columns_count;
@@ -152,7 +155,7 @@ static Status begin_reading(LoadSort *self)
         for (uint32_t run = 0; run < self->sorters[i]->runs.count; run++)
             array_push(self->scope, &runs, self->sorters[i]->runs.data[run]);
     }
-    TRY(run_merge_open(self->worker->ctx, self->scope, &self->sorters[0]->layout, runs.data,
+    TRY(run_merge_open(self->worker->ctx, self->scope, &self->sorters[0]->order, runs.data,
                        runs.count, &self->merge));
 done:
     return st;
@@ -171,8 +174,7 @@ Status load_sort_next(LoadSort *self, Batch *out)
         TRY(run_merge_next(self->worker->ctx, self->merge, tuples, BATCH_ROWS_MAX, &rows));
     } else {
         rows = (uint32_t)MIN(sorter->count - self->next, BATCH_ROWS_MAX);
-        for (uint32_t i = 0; i < rows; i++)
-            tuples[i] = sorter->entries[self->next + i].tuple;
+        sort_entries_fetch(&sorter->layout, sorter->entries + self->next, rows, tuples);
         self->next += rows;
     }
     *out = (Batch){rows, self->columns_count, self->columns};

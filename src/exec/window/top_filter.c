@@ -7,12 +7,14 @@
 
 #include "exec/agg/agg_table.h"
 #include "exec/eval/eval.h"
+#include "exec/sort/order.h"
 #include "exec/spill.h"
 
 #define WANTED_MAX    1000
 #define JUDGED_ROWS   (UINT64_C(1) << 18)
 #define DROPPED_SHARE 10
 #define MEMORY_SHARE  4
+#define HEAPS_AHEAD   24
 
 typedef struct TopFilter {
     Stage stage;
@@ -61,28 +63,36 @@ done:
 }
 
 /* Never decreases along the sort order. */
-static uint64_t prefix_of(StrBuf *buffer, const SortKey *key, const Vector *v, uint32_t row)
+static void find_prefixes(TopState *state, const SortKey *key, const Vector *v, uint32_t rows,
+                          uint64_t *out)
 {
-    const uint64_t sign = UINT64_C(1) << 63;
-    uint64_t prefix = 0;
+    KeyColumn column = {
+        .type = v->type, .descending = key->descending, .nulls_first = key->nulls_first};
+    StrBuf *buffer = &state->key;
 
-    if (vector_is_null(v, row))
-        return key->nulls_first ? 0 : UINT64_MAX;
-    if (v->phys == PHYS_INT32) {
-        prefix = (uint64_t)(int64_t)vector_at(v, int32_t, row) ^ sign;
-    } else if (v->phys == PHYS_INT64) {
-        prefix = (uint64_t)vector_at(v, int64_t, row) ^ sign;
-    } else if (v->phys == PHYS_INT128) {
-        int128_t value = MAX(vector_at(v, int128_t, row), INT64_MIN);
-        prefix = (uint64_t)MIN(value, INT64_MAX) ^ sign;
-    } else {
-        strbuf_clear(buffer);
-        key_append(buffer, &(KeyColumn){.type = v->type}, v, row);
-        memcpy(&prefix, buffer->ptr + 1,
-               MIN(buffer->len - 1, sizeof prefix)); /* after the NULL marker */
-        prefix = __builtin_bswap64(prefix);
+    if (v->phys != PHYS_INT128 && order_reads_plainly(&column)) {
+        order_first_words(&column, v, rows, out);
+        return;
     }
-    return key->descending ? ~prefix : prefix;
+    for (uint32_t row = 0; row < rows; row++) {
+        uint64_t prefix = 0;
+
+        if (vector_is_null(v, row)) {
+            out[row] = key->nulls_first ? 0 : UINT64_MAX;
+            continue;
+        }
+        if (v->phys == PHYS_INT128) { /* its first word would be the same for all small values */
+            int128_t value = MAX(vector_at(v, int128_t, row), INT64_MIN);
+            prefix = (uint64_t)MIN(value, INT64_MAX) ^ UINT64_C(1) << 63;
+        } else {
+            strbuf_clear(buffer);
+            key_append(buffer, &(KeyColumn){.type = v->type}, v, row);
+            memcpy(&prefix, buffer->ptr + 1,
+                   MIN(buffer->len - 1, sizeof prefix)); /* after the NULL marker */
+            prefix = __builtin_bswap64(prefix);
+        }
+        out[row] = key->descending ? ~prefix : prefix;
+    }
 }
 
 static bool heap_admits(Heap *heap, uint32_t capacity, uint64_t prefix)
@@ -114,6 +124,7 @@ static Status top_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
     uint32_t last = self->partition_count, count = 0;
     size_t bytes_max = spill_threshold(worker->query) / MEMORY_SHARE;
     const Vector *v = NULL;
+    uint64_t prefixes[BATCH_ROWS_MAX];
     Batch out;
 
     if (state->scope == NULL)
@@ -126,10 +137,13 @@ static Status top_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
     }
     TRY(agg_table_find_direct(worker->ctx, worker->batch, state->table,
                               &(Batch){in->rows_count, last, state->keys}, bytes_max, tuples));
+    find_prefixes(state, &self->keys[last], v, in->rows_count, prefixes);
     for (uint32_t row = 0; row < in->rows_count; row++) {
+        if (row + HEAPS_AHEAD < in->rows_count)
+            __builtin_prefetch(agg_tuple_states(state->table, tuples[row + HEAPS_AHEAD]), 1);
         kept[count] = row;
-        count += heap_admits(agg_tuple_states(state->table, tuples[row]), self->wanted,
-                             prefix_of(&state->key, &self->keys[last], v, row));
+        count +=
+            heap_admits(agg_tuple_states(state->table, tuples[row]), self->wanted, prefixes[row]);
     }
     state->seen += in->rows_count;
     state->dropped += in->rows_count - count;

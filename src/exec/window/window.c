@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Window functions: a sink that spreads rows over sorters by their partition, and a source whose
-// morsels are these parts. Parts that were spilled are read back some whole partitions at a time.
+// morsels are these parts, or slices of the large ones. Parts that were spilled are read back some
+// whole partitions at a time.
 #include "exec/window/window.h"
+#include "base/memory_pool.h"
 #include "base/scratch.h"
 #include "exec/builders.h"
 #include "sql/plan/effects.h"
@@ -14,7 +16,9 @@ typedef struct WindowInput {
     Eval **computed;
     Sorter **sorters; /* by part */
     Vector *columns;
+    const Vector **keys; /* among the columns */
     uint64_t *hashes;
+    size_t bytes; /* as noted in the stage's memory */
 } WindowInput;
 
 static WindowStage *stage_of(Source *source)
@@ -33,6 +37,9 @@ static Status window_open(Worker *worker, Stage *stage, void **out)
 
     TRY(eval_compile_list(worker, &self->computed, &visible, &input->computed));
     input->columns = scope_new_array(worker->scope, Vector, self->fields_count + 1);
+    input->keys = scope_new_array(worker->scope, const Vector *, self->sort.keys_count + 1);
+    for (uint32_t i = 0; i < self->sort.keys_count; i++)
+        input->keys[i] = &input->columns[self->key_fields[i]];
     input->sorters = scope_new_array(worker->scope, Sorter *, self->parts_count);
     for (uint32_t i = 0; i < self->parts_count; i++)
         input->sorters[i] = sorter_new(worker->scope, &self->sort);
@@ -42,52 +49,53 @@ done:
     return st;
 }
 
-static Status add_to_part(Worker *worker, WindowStage *self, Sorter *sorter, const Batch *rows)
-{
-    const Vector **keys = scope_new_array(worker->batch, const Vector *, self->sort.keys_count + 1);
-
-    for (uint32_t i = 0; i < self->sort.keys_count; i++)
-        keys[i] = &rows->columns[self->key_fields[i]];
-    return sorter_add(worker->ctx, sorter, rows, keys);
-}
-
 /* Rows whose partition has the same hash go to the same part. */
 static Status spread(Worker *worker, WindowStage *self, WindowInput *input, const Batch *all)
 {
     Status st = OK;
     uint32_t counts[WINDOW_PARTS_MAX + 1] = {0}, rows[BATCH_ROWS_MAX], parts[BATCH_ROWS_MAX];
-    Batch some;
+    uint32_t mask = self->parts_count - 1;
 
     for (uint32_t i = 0; i < self->plan->window.partition_count; i++)
         vector_hash(&all->columns[self->key_fields[i]], all->rows_count, input->hashes, i > 0);
     for (uint32_t i = 0; i < all->rows_count; i++) {
-        parts[i] = (uint32_t)(input->hashes[i] >> 40) % self->parts_count;
+        parts[i] = (uint32_t)(input->hashes[i] >> 40) & mask;
         counts[parts[i] + 1]++;
     }
     for (uint32_t i = 0; i < self->parts_count; i++)
         counts[i + 1] += counts[i];
     for (uint32_t i = 0; i < all->rows_count; i++)
         rows[counts[parts[i]]++] = i;
-    for (uint32_t i = 0, from = 0; i < self->parts_count; from = counts[i++]) {
-        if (counts[i] == from)
-            continue;
-        batch_slice(&some, worker->batch, all, rows + from, counts[i] - from);
-        TRY(add_to_part(worker, self, input->sorters[i], &some));
-    }
+    for (uint32_t i = 0, from = 0; i < self->parts_count; from = counts[i++])
+        TRY(sorter_add_rows(worker->ctx, input->sorters[i], all, input->keys, rows + from,
+                            counts[i] - from));
 done:
     return st;
 }
 
-static Status spill_if_full(Worker *worker, const WindowStage *self, WindowInput *input)
+/* A window without partitions reads all its rows back into memory. So files help it only if that
+   memory would be the pool's backing, in which a sort is slow. */
+static bool gains_from_files(const Query *query, const WindowStage *self)
+{
+    const MemoryPool *pool = query->env->memory;
+
+    if (self->plan->window.partition_count || pool == NULL || memory_pool_is_short(pool))
+        return true;
+    return atomic_load_explicit(&self->memory.bytes, memory_order_relaxed) >
+           memory_pool_share(pool);
+}
+
+static Status spill_if_full(Worker *worker, WindowStage *self, WindowInput *input)
 {
     Status st = OK;
     size_t bytes = 0;
 
-    if (!spill_is_possible(worker->query))
-        goto done;
     for (uint32_t i = 0; i < self->parts_count; i++)
         bytes += sorter_bytes(input->sorters[i]);
-    for (uint32_t i = 0; i < self->parts_count && bytes > spill_threshold(worker->query); i++)
+    if (!sort_memory_is_full(worker->query, &self->memory, bytes, &input->bytes) ||
+        !gains_from_files(worker->query, self))
+        return OK;
+    for (uint32_t i = 0; i < self->parts_count; i++)
         TRY(sorter_spill(worker, input->sorters[i]));
 done:
     return st;
@@ -107,7 +115,7 @@ static Status window_push(Worker *worker, Stage *stage, void *arg, const Batch *
         input->columns[in->columns_count + i] = *v;
     }
     if (self->parts_count == 1)
-        TRY(add_to_part(worker, self, input->sorters[0], &all));
+        TRY(sorter_add(worker->ctx, input->sorters[0], &all, input->keys));
     else
         TRY(spread(worker, self, input, &all));
     TRY(spill_if_full(worker, self, input));
@@ -164,54 +172,90 @@ done:
     return st;
 }
 
-/* The workers' sorters of one part; how many. */
-static uint32_t sorters_of(const Query *query, const WindowStage *self, uint32_t part, Sorter **out)
-{
-    uint32_t count = 0;
+/* The workers' sorters of one part. */
+typedef struct Part {
+    Sorter *sorters[QUERY_WORKERS_MAX];
+    uint32_t count;
+    uint64_t rows; /* in memory */
+    bool has_spilled;
+} Part;
 
+static void find_part(const Query *query, const WindowStage *self, uint32_t number, Part *out)
+{
+    *out = (Part){0};
     for (uint32_t i = 0; i < query->workers_max; i++) {
         const WindowInput *input = stage_state(&self->stage, i);
-        if (input && (input->sorters[part]->count || input->sorters[part]->runs.count))
-            out[count++] = input->sorters[part];
+        Sorter *sorter = input ? input->sorters[number] : NULL;
+
+        if (sorter == NULL || (sorter->count == 0 && sorter->runs.count == 0))
+            continue;
+        out->sorters[out->count++] = sorter;
+        out->rows += sorter->count;
+        out->has_spilled |= sorter->runs.count > 0;
     }
-    return count;
 }
 
-typedef struct SortTask {
-    Sorter *sorters[64];
-    uint32_t count;
-    _Atomic uint32_t next;
-} SortTask;
+static bool can_slice(const WindowStage *self)
+{
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        const WindowItem *item = &self->items[i];
 
-static Status sort_some(Worker *worker, void *arg)
+        if (!frame_can_seek(self, item->frame) || (item->agg && !window_agg_can_seek(self, item)))
+            return false;
+    }
+    return true;
+}
+
+/* All workers sort the part and lay out its run. */
+static Status share_part(Query *query, WindowStage *self, const Part *part)
 {
     Status st = OK;
-    SortTask *task = arg;
-    uint32_t at;
+    Run *run = scope_new(query->scope, Run);
+    SortEntry *entries;
+    uint64_t rows;
 
-    while ((at = atomic_fetch_add(&task->next, 1)) < task->count)
-        TRY(sorter_sort(worker->ctx, task->sorters[at]));
+    *run = (Run){.worker = query->caller,
+                 .stage = self,
+                 .scope = scope_open(query->scope, "run"),
+                 .layout = &part->sorters[0]->layout};
+    TRY(sorters_sort(query, run->scope, (Sorters){part->sorters, part->count}, SORT_WANTS_ALL,
+                     &entries, &rows));
+    TRY(run_begin(run, entries, (uint32_t)rows, true));
+    uint64_t step = can_slice(self) ? WINDOW_SLICE_ROWS : rows;
+    for (uint64_t begin = 0; begin < rows; begin += step) {
+        WindowMorsel slice = {
+            .shared = run, .begin = (uint32_t)begin, .end = (uint32_t)MIN(begin + step, rows)};
+
+        array_push(query->scope, &self->morsels, slice);
+    }
 done:
     return st;
 }
 
-/* When all rows are there: what does not depend on them, and the sort of a single part. */
+/* When all rows are there. A part is shared if it would keep one worker busy after the others. */
 static Status window_complete(Query *query, void *arg)
 {
     Status st = OK;
     WindowStage *self = arg;
-    SortTask task = {0};
+    uint64_t rows = 0;
     bool any = false;
+    Part part;
 
-    for (uint32_t i = 0; i < self->parts_count && !any; i++)
-        any = sorters_of(query, self, i, task.sorters) > 0;
+    for (uint32_t i = 0; i < self->parts_count; i++) {
+        find_part(query, self, i, &part);
+        rows += part.rows;
+        any |= part.count > 0;
+    }
     if (any)
         TRY(window_eval_offsets(query, self));
-    if (self->parts_count > 1)
-        goto done;
-    task.count = sorters_of(query, self, 0, task.sorters);
-    if (task.count > 0)
-        TRY(query_parallel(query, task.count, sort_some, &task));
+    uint64_t shared_rows_min = MAX(rows / (2 * query->workers_max), 2 * WINDOW_SLICE_ROWS);
+    for (uint32_t i = 0; i < self->parts_count; i++) {
+        find_part(query, self, i, &part);
+        if (!part.has_spilled && part.rows >= shared_rows_min)
+            TRY(share_part(query, self, &part));
+        else if (part.count)
+            array_push(query->scope, &self->morsels, (WindowMorsel){.part = i});
+    }
 done:
     return st;
 }
@@ -228,25 +272,36 @@ void window_calls_init(Worker *worker, const WindowStage *self, WindowCalls *out
         if (out->frames[item->frame].plan == NULL)
             frame_init(&out->frames[item->frame], worker->scope, self, item->frame);
         if (item->agg)
-            out->aggs[i] = window_agg_new(worker, item);
+            out->aggs[i] = window_agg_new(worker, item, out->frames[item->frame].plan);
     }
 }
 
-Status window_calls_begin(WindowCalls *calls)
+void window_calls_begin(WindowCalls *calls)
 {
-    Status st = OK;
     const WindowStage *self = calls->run.stage;
 
     for (uint32_t i = 0; i < self->plan->window.frames_count; i++) {
         if (calls->frames[i].plan)
-            TRY(frame_begin(&calls->run, &calls->frames[i]));
+            frame_begin(&calls->run, &calls->frames[i]);
     }
     for (uint32_t i = 0; i < self->items_count; i++) {
         if (calls->aggs[i])
-            TRY(window_agg_begin(&calls->run, calls->aggs[i]));
+            window_agg_begin(&calls->run, calls->aggs[i]);
     }
-done:
-    return st;
+}
+
+static void seek_calls(WindowCalls *calls, uint32_t row)
+{
+    const WindowStage *self = calls->run.stage;
+
+    for (uint32_t i = 0; i < self->plan->window.frames_count; i++) {
+        if (calls->frames[i].plan)
+            frame_seek(&calls->frames[i], row);
+    }
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        if (calls->aggs[i])
+            window_agg_seek(calls->aggs[i]);
+    }
 }
 
 Status window_calls_batch(WindowCalls *calls, uint32_t first, uint32_t rows, Vector *out)
@@ -274,17 +329,16 @@ typedef struct WindowOutput {
     WindowCalls calls;
     VectorBuffer *buffers;
     Vector *columns;
-    uint32_t next; /* row of the run */
+    uint32_t next, end; /* rows of the run */
+    const Run *shared;  /* what the run is a copy of; NULL: it is the worker's own */
     /* The part's rows: all in memory, or merged from files. */
     Scope *part;
-    Tuple *tuples;
-    uint32_t tuples_count;
     PartReader *reader;
 } WindowOutput;
 
 static Status window_prepare(Query *query UNUSED, Source *source, uint32_t *morsels)
 {
-    *morsels = stage_of(source)->parts_count;
+    *morsels = stage_of(source)->morsels.count;
     return OK;
 }
 
@@ -299,34 +353,16 @@ static WindowOutput *output_new(Worker *worker, const WindowStage *self)
     return out;
 }
 
-static Status begin_run(WindowOutput *out, Tuple *tuples, uint32_t count)
-{
-    Status st = run_begin(&out->calls.run, tuples, count);
-
-    out->next = 0;
-    return st == OK ? window_calls_begin(&out->calls) : st;
-}
-
-/* All of a part that is in memory makes one run. */
-static Status load_memory(Worker *worker, WindowOutput *out, Sorter **sorters, uint32_t count)
+static Status begin_run(WindowOutput *out, const SortEntry *entries, uint32_t count)
 {
     Status st = OK;
-    SortEntry *entries;
-    uint64_t rows;
-    void *memory;
 
-    if (out->calls.run.stage->parts_count > 1) {
-        for (uint32_t i = 0; i < count; i++)
-            TRY(sorter_sort(worker->ctx, sorters[i]));
-    }
-    TRY(sorters_merge(worker->ctx, out->part, sorters, count, &entries, &rows));
-    if (rows >= NO_ROW)
-        FAIL(worker->ctx, E_PROGRAM_LIMIT_EXCEEDED, "too many rows in one window");
-    TRY(scope_alloc_data(worker->ctx, out->part, rows * sizeof(Tuple), &memory));
-    out->tuples = memory;
-    for (uint64_t i = 0; i < rows; i++)
-        out->tuples[i] = entries[i].tuple;
-    TRY(begin_run(out, out->tuples, (uint32_t)rows));
+    out->next = 0;
+    out->end = count;
+    if (count == 0)
+        return OK;
+    TRY(run_begin(&out->calls.run, entries, count, false));
+    window_calls_begin(&out->calls);
 done:
     return st;
 }
@@ -335,63 +371,99 @@ done:
 static Status next_run(Worker *worker, WindowOutput *out)
 {
     Status st = OK;
-    Tuple *tuples;
+    SortEntry *entries;
     uint32_t count;
 
     scope_reset(out->calls.run.scope);
-    out->calls.run.rows_count = out->next = 0;
-    TRY(part_reader_next(worker, out->reader, &tuples, &count));
-    if (count > 0)
-        TRY(begin_run(out, tuples, count));
+    TRY(part_reader_next(worker, out->reader, &entries, &count));
+    TRY(begin_run(out, entries, count));
 done:
     return st;
 }
 
-static Status window_begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
+/* All of a part that is in memory makes one run. */
+static Status begin_part(Worker *worker, WindowOutput *out, uint32_t number)
 {
     Status st = OK;
-    WindowStage *self = stage_of(source);
+    const WindowStage *self = out->calls.run.stage;
+    SortEntry *entries;
+    uint64_t rows;
+    Part part;
+
+    find_part(worker->query, self, number, &part);
+    out->calls.run.layout = &part.sorters[0]->layout;
+    out->next = out->end = 0;
+    if (part.has_spilled)
+        return part_reader_open(worker, out->part, self, (Sorters){part.sorters, part.count},
+                                &out->reader);
+    TRY(sorters_merge(worker->ctx, out->part, part.sorters, part.count, &entries, &rows));
+    TRY(begin_run(out, entries, (uint32_t)rows));
+done:
+    return st;
+}
+
+/* A worker takes the slices of a run in ascending order, so its aggregates can go on. */
+static void begin_slice(Worker *worker, WindowOutput *out, const WindowMorsel *slice)
+{
+    Run *run = &out->calls.run;
+
+    if (out->shared != slice->shared) {
+        Scope *scope = run->scope;
+
+        *run = *slice->shared;
+        run->worker = worker;
+        run->scope = scope;
+        window_calls_begin(&out->calls);
+    }
+    seek_calls(&out->calls, slice->begin);
+    out->next = slice->begin;
+    out->end = slice->end;
+}
+
+static Status window_begin(Worker *worker, Source *source, uint32_t number, void **arg)
+{
+    Status st = OK;
+    const WindowStage *self = stage_of(source);
+    const WindowMorsel *morsel = &self->morsels.data[number];
     WindowOutput *out = *arg;
-    Sorter *sorters[64];
-    bool spilled = false;
 
     if (out == NULL)
         *arg = out = output_new(worker, self);
-    scope_reset(out->calls.run.scope);
+    if (morsel->shared == NULL || morsel->shared != out->shared)
+        scope_reset(out->calls.run.scope);
     scope_reset(out->part);
-    out->calls.run.rows_count = out->next = 0;
     out->reader = NULL;
-    uint32_t count = sorters_of(worker->query, self, morsel, sorters);
-    if (count == 0)
-        goto done;
-    out->calls.run.layout = &sorters[0]->layout;
-    for (uint32_t i = 0; i < count; i++)
-        spilled |= sorters[i]->runs.count > 0;
-    if (!spilled)
-        TRY(load_memory(worker, out, sorters, count));
+    if (morsel->shared)
+        begin_slice(worker, out, morsel);
     else
-        TRY(part_reader_open(worker, out->part, self, (PartSorters){sorters, count}, &out->reader));
-done:
+        st = begin_part(worker, out, morsel->part);
+    out->shared = morsel->shared;
     return st;
 }
 
-/* The child's column: whole if a function has read it, else of this batch. */
-static void output_field(WindowOutput *out, uint32_t field, uint32_t rows)
+/* The child's columns. Those that functions read are whole, and the others are in the tuples. */
+static void output_fields(WindowOutput *out, uint32_t count, uint32_t rows)
 {
     const Run *run = &out->calls.run;
-    Vector *to = &out->columns[field];
+    Tuple tuples[BATCH_ROWS_MAX];
+    bool has_tuples = false;
 
-    if (!run->gathered[field]) {
-        tuple_gather(run->layout, field, run->tuples + out->next, rows, &out->buffers[field], to);
-        return;
+    for (uint32_t field = 0; field < count; field++) {
+        Vector *to = &out->columns[field];
+
+        if (run->stage->is_read[field]) {
+            *to = run->fields[field];
+            to->values = (char *)to->values + (size_t)out->next * phys_size[to->phys];
+            if (to->validity)
+                to->validity += out->next / 64; /* batches begin at multiples of their size */
+            continue;
+        }
+        if (!has_tuples)
+            sort_entries_fetch(run->layout, run->entries + out->next, rows, tuples);
+        has_tuples = true;
+        tuple_gather(run->layout, field, tuples, rows, &out->buffers[field], to);
     }
-    *to = run->fields[field];
-    to->values = (char *)to->values + (size_t)out->next * phys_size[to->phys];
-    if (to->validity)
-        to->validity += out->next / 64; /* batches begin at multiples of their size */
 }
-
-static_assert(BATCH_ROWS_MAX % 64 == 0, "a batch begins at a word of the validity");
 
 static Status window_next(Worker *worker, Source *source, void *arg, Batch *batch)
 {
@@ -401,15 +473,14 @@ static Status window_next(Worker *worker, Source *source, void *arg, Batch *batc
     const Plan *plan = self->plan;
     uint32_t before = plan->columns_count - self->items_count;
 
-    if (out->next == out->calls.run.rows_count && out->reader)
+    if (out->next == out->end && out->reader)
         TRY(next_run(worker, out));
-    uint32_t first = out->next, rows = MIN(out->calls.run.rows_count - first, BATCH_ROWS_MAX);
+    uint32_t first = out->next, rows = MIN(out->end - first, BATCH_ROWS_MAX);
     *batch = (Batch){rows, plan->columns_count, out->columns};
     if (rows == 0)
         goto done;
     TRY(window_calls_batch(&out->calls, first, rows, &out->columns[before]));
-    for (uint32_t i = 0; i < before; i++)
-        output_field(out, i, rows);
+    output_fields(out, before, rows);
     out->next += rows;
 done:
     return st;
@@ -454,6 +525,7 @@ static void init_items(Query *query, WindowStage *self)
         WindowItem *item = &self->items[i];
         ASSERT(expr->args_count <= WINDOW_ARGS_MAX);
         item->expr = expr;
+        item->number = i;
         item->agg = expr->kind == EXPR_AGG ? expr->agg.info : NULL;
         item->frame = plan->frame_at[i];
         item->arg_types = scope_new_array(query->scope, SqlType, expr->args_count + 1);
@@ -489,7 +561,55 @@ static void init_sort(Query *query, WindowStage *self)
     self->sort = (SorterSpec){.types = self->types,
                               .columns_count = self->fields_count,
                               .keys = keys,
-                              .keys_count = plan->keys_count};
+                              .keys_count = plan->keys_count,
+                              .key_columns = self->key_fields};
+}
+
+static FrameUse frame_use_of(const WindowItem *item, const WindowFrame *frame)
+{
+    switch (item->agg ? WINDOW_LAST_VALUE : item->expr->window->kind) {
+    case WINDOW_ROW_NUMBER:
+    case WINDOW_NTILE:
+    case WINDOW_LAG:
+    case WINDOW_LEAD: return (FrameUse){0};
+    case WINDOW_RANK:
+    case WINDOW_DENSE_RANK:
+    case WINDOW_PERCENT_RANK:
+    case WINDOW_CUME_DIST: return (FrameUse){.peers = true};
+    default: break;
+    }
+    bool excludes_peers =
+        frame->exclude != AST_EXCLUDE_NONE && frame->exclude != AST_EXCLUDE_CURRENT_ROW;
+    return (FrameUse){.bounds = true, .peers = frame->mode != AST_FRAME_ROWS || excludes_peers};
+}
+
+/* What a run must provide for the calls. */
+static void find_uses(Query *query, WindowStage *self)
+{
+    const WindowPlan *plan = &self->plan->window;
+
+    self->frame_uses = scope_new_array(query->scope, FrameUse, plan->frames_count + 1);
+    self->is_read = scope_new_array(query->scope, bool, self->fields_count + 1);
+    self->compared_keys = plan->partition_count;
+    for (uint32_t i = 0; i < self->items_count; i++) {
+        const WindowItem *item = &self->items[i];
+        const WindowFrame *frame = &plan->frames[item->frame];
+        FrameUse use = frame_use_of(item, frame);
+
+        self->frame_uses[item->frame].bounds |= use.bounds;
+        self->frame_uses[item->frame].peers |= use.peers;
+        if (use.peers)
+            self->compared_keys =
+                MAX(self->compared_keys, plan->partition_count + frame->order_count);
+        if (use.bounds && frame_has_range_offset(frame))
+            self->is_read[self->key_fields[plan->partition_count]] = true;
+        if (item->filtered && !item->filter.constant)
+            self->is_read[item->filter.field] = true;
+        for (uint32_t k = 0; k < item->expr->args_count; k++) {
+            if (!item->args[k].constant)
+                self->is_read[item->args[k].field] = true;
+        }
+    }
 }
 
 /* Few rows stay together: their result comes in the order that PostgreSQL's has. */
@@ -515,6 +635,7 @@ Status build_window(Query *query, const Plan *plan, Stage *to)
         self->key_fields[i] = field_of(query, self, plan->window.keys[i].expr);
     init_items(query, self);
     init_sort(query, self);
+    find_uses(query, self);
     if (window_stream_suits(query, self, to))
         return build_window_stream(query, self, to);
     self->parts_count = choose_parts(plan);

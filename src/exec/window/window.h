@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the files of window functions share. Rows are spread over parts by a hash of the partition
-// columns and sorted in each; a worker takes a part, lays out the columns that functions read one
-// behind the other (a Run: whole partitions only), and computes the functions a batch at a time.
-// Rows are numbers within the run.
+// columns. A part is sorted, and the columns that functions read are laid out whole (a Run: whole
+// partitions only). Then the functions are computed a batch at a time. One worker does all this for
+// a small part. A large part is prepared by all workers, which then compute slices of it. Rows are
+// numbers within the run.
 #ifndef DBASPOT_EXEC_WINDOW_WINDOW_H
 #define DBASPOT_EXEC_WINDOW_WINDOW_H
 
 #include "exec/eval/eval.h"
 #include "exec/sorter.h"
 
-#define WINDOW_ARGS_MAX  4
-#define WINDOW_PARTS_MAX 64
-#define NO_ROW           UINT32_MAX
+#define WINDOW_ARGS_MAX   4
+#define WINDOW_PARTS_MAX  64
+#define WINDOW_SLICE_ROWS (16 * BATCH_ROWS_MAX)
+#define NO_ROW            UINT32_MAX
 
 /* Where an expression's values are: in a field of the tuples, or one value for all rows. */
 typedef struct Operand {
@@ -28,7 +30,21 @@ typedef struct WindowItem {
     Operand filter;
     bool filtered;
     uint32_t frame;
+    uint32_t number; /* among the items */
 } WindowItem;
+
+/* What the calls over one frame read. */
+typedef struct FrameUse {
+    bool bounds;
+    bool peers;
+} FrameUse;
+
+/* A part, or a slice of a run that all workers share. */
+typedef struct WindowMorsel {
+    uint32_t part;
+    const struct Run *shared; /* NULL: the whole part, which is not sorted yet */
+    uint32_t begin, end;      /* rows of the shared run */
+} WindowMorsel;
 
 typedef struct WindowStage {
     Stage stage;
@@ -39,7 +55,12 @@ typedef struct WindowStage {
     ExprList computed; /* keys and arguments that are no columns */
     uint32_t *key_fields;
     SorterSpec sort;
+    SortMemory memory;
     uint32_t parts_count;
+    ARRAY(WindowMorsel) morsels;
+    FrameUse *frame_uses;   /* by frame */
+    bool *is_read;          /* by field: a function may read it in any row */
+    uint32_t compared_keys; /* so many keys decide where partitions and peers begin */
     WindowItem *items;
     uint32_t items_count;
     Datum (*offsets)[2]; /* of the frames: start, end; evaluated before the first row is read */
@@ -56,42 +77,38 @@ typedef struct Run {
     const WindowStage *stage;
     Scope *scope; /* of all that follows */
     const TupleLayout *layout;
-    Tuple *tuples; /* in order */
+    const SortEntry *entries; /* in order */
     uint32_t rows_count;
     uint32_t capacity; /* rows_count may grow to it: see window_stream.c */
-    Vector *fields;    /* whole columns, gathered when asked for */
-    bool *gathered;
+    Vector *fields;    /* whole columns, of the fields that are read */
     Starts partitions;
-    Starts *peers; /* by number of ORDER BY keys; rows NULL: not asked for */
-    uint32_t *identity;
+    Starts *peers;     /* by number of ORDER BY keys; rows NULL: no frame needs them */
+    uint32_t **passed; /* by item with FILTER: see run_filter */
 } Run;
 
-/* window_run.c. Begins a run over sorted tuples. */
-Status run_begin(Run *run, Tuple *tuples, uint32_t rows_count);
-Status run_field(Run *run, uint32_t field, const Vector **out);
+/* window_run.c. Begins a run over sorted entries. With `in_parallel` all workers do the work, and
+   the run's worker must be the query's caller. Afterwards the run is only read. */
+Status run_begin(Run *run, const SortEntry *entries, uint32_t rows_count, bool in_parallel);
 /* A column, or a constant vector. */
-Status run_operand(Run *run, const Operand *operand, const Vector **out);
-Status run_peers(Run *run, uint32_t order_count, const Starts **out);
-/* 0, 1, 2 …: for vectors that show a part of a column. */
-Status run_identity(Run *run, const uint32_t **out);
+const Vector *run_operand(const Run *run, Scope *scope, const Operand *operand);
+/* Sets run->passed for the rows from `first` on. An item's array has capacity + 1 numbers of rows
+   that pass its FILTER, and then for each row how many before it pass. */
+Status run_filter(Run *run, uint32_t first);
 /* Zeroed memory that the rows size, charged. */
 Status run_alloc(Run *run, size_t bytes, void **out);
 
 /* window_spill.c: a part that is in files, some whole partitions at a time. */
 typedef struct PartReader PartReader;
-typedef struct PartSorters {
-    Sorter **sorters;
-    uint32_t count;
-} PartSorters;
-Status part_reader_open(Worker *worker, Scope *scope, const WindowStage *stage, PartSorters part,
+Status part_reader_open(Worker *worker, Scope *scope, const WindowStage *stage, Sorters part,
                         PartReader **out);
 /* The tuples live until the next call; *count 0 at the end. */
-Status part_reader_next(Worker *worker, PartReader *reader, Tuple **tuples, uint32_t *count);
+Status part_reader_next(Worker *worker, PartReader *reader, SortEntry **entries, uint32_t *count);
 
 /* The frames of a batch's rows, as half-open ranges. Within a partition both bounds only grow with
    the row: offsets are constants. */
 typedef struct Frame {
     const WindowFrame *plan;
+    FrameUse use;
     const Datum *offsets;
     const Starts *partitions, *peers;
     const Vector *range_key;          /* RANGE with an offset */
@@ -105,10 +122,19 @@ typedef struct Frame {
     uint32_t *begin, *end;
 } Frame;
 
+static inline bool frame_has_range_offset(const WindowFrame *frame)
+{
+    return frame->mode == AST_FRAME_RANGE && (frame->start_offset || frame->end_offset);
+}
+
 /* window_frame.c */
 void frame_init(Frame *frame, Scope *scope, const WindowStage *stage, uint32_t at);
 /* Before the first batch of a run. */
-Status frame_begin(Run *run, Frame *frame);
+void frame_begin(const Run *run, Frame *frame);
+/* The next batch begins at this row. */
+void frame_seek(Frame *frame, uint32_t row);
+/* Whether the bounds of a row's frame can be found without those of the rows before it. */
+bool frame_can_seek(const WindowStage *stage, uint32_t at);
 Status frame_batch(Run *run, Frame *frame, uint32_t first, uint32_t rows);
 /* The frame without what EXCLUDE takes out, for row `row` = first + i: up to three ranges. */
 typedef struct RowRange {
@@ -135,10 +161,12 @@ Status window_value(Run *run, const WindowItem *item, const Frame *frame, uint32
 
 /* window_agg.c: aggregates over frames. */
 typedef struct WindowAgg WindowAgg;
-WindowAgg *window_agg_new(Worker *worker, const WindowItem *item);
-Status window_agg_begin(Run *run, WindowAgg *agg);
-/* After the run has got more rows, from `first` on. */
-void window_agg_extend(const Run *run, WindowAgg *agg, uint32_t first);
+WindowAgg *window_agg_new(Worker *worker, const WindowItem *item, const WindowFrame *frame);
+void window_agg_begin(Run *run, WindowAgg *agg);
+/* Before a batch that does not follow the last one. REQUIRES: it lies further on in the run. */
+void window_agg_seek(WindowAgg *agg);
+/* Whether workers can compute slices of one partition without each holding much of it. */
+bool window_agg_can_seek(const WindowStage *stage, const WindowItem *item);
 Status window_agg_batch(Run *run, WindowAgg *agg, const Frame *frame, uint32_t first, uint32_t rows,
                         Vector *out);
 
@@ -150,7 +178,7 @@ typedef struct WindowCalls {
 } WindowCalls;
 void window_calls_init(Worker *worker, const WindowStage *stage, WindowCalls *out);
 /* After run_begin. */
-Status window_calls_begin(WindowCalls *calls);
+void window_calls_begin(WindowCalls *calls);
 /* One vector for each item, over rows [first, first + rows) of the run. */
 Status window_calls_batch(WindowCalls *calls, uint32_t first, uint32_t rows, Vector *out);
 /* Sets stage->offsets. */

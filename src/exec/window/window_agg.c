@@ -7,6 +7,9 @@
 #include "base/scratch.h"
 #include "exec/window/window.h"
 
+#define LEAVES           256
+#define LEAVES_ADDED_MAX 4 /* more rows are added faster by one call */
+
 typedef struct Slider {
     uint32_t begin, middle, end; /* suffixes of [begin, middle), one state of [middle, end) */
     uint8_t *suffixes;           /* of row `suffix_first` on */
@@ -19,17 +22,29 @@ struct WindowAgg {
     AggCall call;
     uint32_t state_bytes;
     const Vector *args[WINDOW_ARGS_MAX];
-    const uint32_t *rows; /* that pass FILTER */
+    const uint32_t *rows; /* that pass FILTER; NULL without one */
     const uint32_t *rank; /* how many rows before this one pass */
-    const Vector *filter;
-    uint32_t *passed;   /* with FILTER: the memory of `rows` and `rank` */
+    uint32_t *indexes;    /* for a view of the arguments */
+    /* The states of single rows, if combining one is the same as adding the row; else NULL. */
+    uint8_t *leaves;
+    RowRange leaf_rows;
     Slider front, back; /* before and behind what EXCLUDE takes out */
     uint8_t *states;    /* of a batch: one for each distinct frame */
     void **pointers;
     uint32_t *state_at; /* by row */
 };
 
-WindowAgg *window_agg_new(Worker *worker, const WindowItem *item)
+static bool combines_exactly(const WindowItem *item)
+{
+    KnownAgg known = item->agg->known;
+
+    if (item->expr->args_count && phys_has_payload(type_phys(item->arg_types[0])))
+        return false;
+    return item->agg->state_kind != AGG_STATE_OWN || known == AGG_COUNT || known == AGG_MIN ||
+           known == AGG_MAX;
+}
+
+WindowAgg *window_agg_new(Worker *worker, const WindowItem *item, const WindowFrame *frame)
 {
     WindowAgg *agg = scope_new(worker->scope, WindowAgg);
 
@@ -38,6 +53,10 @@ WindowAgg *window_agg_new(Worker *worker, const WindowItem *item)
     agg->states = scope_alloc(worker->scope, (size_t)agg->state_bytes * BATCH_ROWS_MAX);
     agg->pointers = scope_new_scratch(worker->scope, void *, BATCH_ROWS_MAX);
     agg->state_at = scope_new_scratch(worker->scope, uint32_t, BATCH_ROWS_MAX);
+    agg->indexes = scope_new_scratch(worker->scope, uint32_t, BATCH_ROWS_MAX);
+    /* With EXCLUDE, rows enter at several places that may be far apart. */
+    if (combines_exactly(item) && frame->exclude == AST_EXCLUDE_NONE)
+        agg->leaves = scope_alloc_scratch(worker->scope, (size_t)agg->state_bytes * LEAVES);
     agg->front.tail = scope_alloc(worker->scope, agg->state_bytes);
     agg->back.tail = scope_alloc(worker->scope, agg->state_bytes);
     for (uint32_t i = 0; i < BATCH_ROWS_MAX; i++)
@@ -45,37 +64,8 @@ WindowAgg *window_agg_new(Worker *worker, const WindowItem *item)
     return agg;
 }
 
-void window_agg_extend(const Run *run, WindowAgg *agg, uint32_t first)
+void window_agg_begin(Run *run, WindowAgg *agg)
 {
-    if (!agg->item->filtered)
-        return;
-    uint32_t *rows = agg->passed, *rank = rows + run->capacity + 1, count = rank[first];
-
-    for (uint32_t i = first; i < run->rows_count; i++) {
-        rank[i] = count;
-        rows[count] = i;
-        count += eval_bool_at(agg->filter, i) == 1;
-    }
-    rank[run->rows_count] = count;
-}
-
-static Status filter_rows(Run *run, WindowAgg *agg)
-{
-    Status st = OK;
-    void *memory;
-
-    TRY(run_operand(run, &agg->item->filter, &agg->filter));
-    TRY(run_alloc(run, ((size_t)run->capacity + 1) * 2 * sizeof(uint32_t), &memory));
-    agg->rows = agg->passed = memory;
-    agg->rank = agg->rows + run->capacity + 1;
-    window_agg_extend(run, agg, 0);
-done:
-    return st;
-}
-
-Status window_agg_begin(Run *run, WindowAgg *agg)
-{
-    Status st = OK;
     const WindowItem *item = agg->item;
 
     agg->call = (AggCall){.states_are_copied = true,
@@ -88,46 +78,131 @@ Status window_agg_begin(Run *run, WindowAgg *agg)
     agg->front = (Slider){.tail = agg->front.tail};
     agg->back = (Slider){.tail = agg->back.tail};
     for (uint32_t i = 0; i < item->expr->args_count; i++)
-        TRY(run_operand(run, &item->args[i], &agg->args[i]));
-    TRY(run_identity(run, &agg->rows));
-    agg->rank = agg->rows;
-    if (item->filtered)
-        TRY(filter_rows(run, agg));
-done:
-    return st;
+        agg->args[i] = run_operand(run, run->scope, &item->args[i]);
+    agg->leaf_rows = (RowRange){0};
+    if (item->filtered) {
+        agg->rows = run->passed[item->number];
+        agg->rank = agg->rows + run->capacity + 1;
+    }
+}
+
+bool window_agg_can_seek(const WindowStage *stage, const WindowItem *item)
+{
+    const WindowFrame *frame = &stage->plan->window.frames[item->frame];
+    bool only_grows =
+        frame->start == AST_BOUND_UNBOUNDED_PRECEDING && frame->exclude == AST_EXCLUDE_NONE;
+
+    return !item->agg->ordered && !item->agg->is_routine &&
+           (only_grows || frame->end != AST_BOUND_UNBOUNDED_FOLLOWING);
 }
 
 // --- adding rows -------------------------------------------------------------------------------
 
-/* The arguments of passing rows [from, to): by number among those that pass. */
-static void show_rows(const WindowAgg *agg, uint32_t from, Vector *views, const Vector **args)
+/* States are multiples of 16 bytes, and mostly no more than that. */
+static inline void copy_state(const WindowAgg *agg, void *to, const void *from)
+{
+    memcpy(to, from, 16);
+    if (agg->state_bytes > 16)
+        memcpy(to, from, agg->state_bytes);
+}
+
+static inline void clear_state(const WindowAgg *agg, void *state)
+{
+    memset(state, 0, 16);
+    if (agg->state_bytes > 16)
+        memset(state, 0, agg->state_bytes);
+}
+
+static inline uint32_t passing_before(const WindowAgg *agg, uint32_t row)
+{
+    return agg->rank ? agg->rank[row] : row;
+}
+
+/* The arguments of `count` passing rows, from the one with number `from` among those that pass. */
+static void show_rows(const WindowAgg *agg, uint32_t from, uint32_t count, Vector *views,
+                      const Vector **args)
 {
     for (uint32_t i = 0; i < agg->item->expr->args_count; i++) {
-        views[i] = *agg->args[i];
-        args[i] = &views[i];
-        if (views[i].form != VECTOR_FLAT)
+        Vector *view = &views[i];
+
+        *view = *agg->args[i];
+        args[i] = view;
+        if (view->form != VECTOR_FLAT)
             continue;
-        views[i].form = VECTOR_DICT;
-        views[i].indexes = agg->rows + from;
+        if (agg->rows == NULL && view->validity == NULL) {
+            view->values = (char *)view->values + (size_t)from * phys_size[view->phys];
+            continue;
+        }
+        for (uint32_t k = 0; agg->rows == NULL && k < count; k++)
+            agg->indexes[k] = from + k;
+        view->form = VECTOR_DICT;
+        view->indexes = agg->rows ? agg->rows + from : agg->indexes;
     }
 }
 
-/* Adds rows [begin, end) to one state. */
-static Status add_rows(WindowAgg *agg, uint32_t begin, uint32_t end, void *state)
+/* Sets the own states of rows [begin, end), which lie one behind the other. */
+static Status fill_leaves(WindowAgg *agg, uint8_t *leaves, uint32_t begin, uint32_t end)
+{
+    Status st = OK;
+    Vector views[WINDOW_ARGS_MAX];
+    const Vector *args[WINDOW_ARGS_MAX];
+    void *states[BATCH_ROWS_MAX];
+    uint32_t from = passing_before(agg, begin), to = passing_before(agg, end);
+
+    memset(leaves, 0, (size_t)(end - begin) * agg->state_bytes);
+    while (from < to) {
+        uint32_t count = MIN(to - from, BATCH_ROWS_MAX);
+        TRY(ctx_check_cancel(agg->call.ctx));
+        show_rows(agg, from, count, views, args);
+        for (uint32_t i = 0; i < count; i++) {
+            uint32_t row = agg->rows ? agg->rows[from + i] : from + i;
+
+            states[i] = leaves + (size_t)(row - begin) * agg->state_bytes;
+        }
+        TRY(agg->item->agg->update(&agg->call, args, count, states));
+        from += count;
+    }
+done:
+    return st;
+}
+
+static Status update_state(WindowAgg *agg, uint32_t begin, uint32_t end, void *state)
 {
     Status st = OK;
     Vector views[WINDOW_ARGS_MAX];
     const Vector *args[WINDOW_ARGS_MAX];
     const AggInfo *info = agg->item->agg;
-    uint32_t from = agg->rank[begin], to = agg->rank[end];
+    uint32_t from = passing_before(agg, begin), to = passing_before(agg, end);
 
     for (uint32_t count; from < to; from += count) {
         count = info->update_one ? MIN(to - from, BATCH_ROWS_MAX) : 1;
-        show_rows(agg, from, views, args);
+        show_rows(agg, from, count, views, args);
         TRY(info->update_one ? info->update_one(&agg->call, args, count, state)
                              : info->update(&agg->call, args, 1, &state));
         if (from + count < to)
             TRY(ctx_check_cancel(agg->call.ctx));
+    }
+done:
+    return st;
+}
+
+/* Adds rows [begin, end) to one state. A frame mostly gains one row at a time, and a call of the
+   aggregate's kernel for one row costs several times as much as combining two states. */
+static inline Status add_rows(const Run *run, WindowAgg *agg, uint32_t begin, uint32_t end,
+                              void *state)
+{
+    Status st = OK;
+    RowRange *held = &agg->leaf_rows;
+
+    if (agg->leaves == NULL || end - begin > LEAVES_ADDED_MAX)
+        return update_state(agg, begin, end, state);
+    for (uint32_t row = begin; row < end; row++) {
+        if (row < held->begin || row >= held->end) {
+            *held = (RowRange){row, row + MIN(run->rows_count - row, LEAVES)};
+            TRY(fill_leaves(agg, agg->leaves, held->begin, held->end));
+        }
+        TRY(agg->item->agg->combine(&agg->call, state,
+                                    agg->leaves + (size_t)(row - held->begin) * agg->state_bytes));
     }
 done:
     return st;
@@ -140,28 +215,6 @@ static uint8_t *suffix_at(const WindowAgg *agg, const Slider *slider, uint32_t r
     return slider->suffixes + (size_t)(row - slider->suffix_first) * agg->state_bytes;
 }
 
-/* The rows' own states, a batch at a time. */
-static Status fill_leaves(WindowAgg *agg, const Slider *slider, uint32_t begin, uint32_t end)
-{
-    Status st = OK;
-    Vector views[WINDOW_ARGS_MAX];
-    const Vector *args[WINDOW_ARGS_MAX];
-    void *states[BATCH_ROWS_MAX];
-    uint32_t from = agg->rank[begin], to = agg->rank[end];
-
-    while (from < to) {
-        uint32_t count = MIN(to - from, BATCH_ROWS_MAX);
-        TRY(ctx_check_cancel(agg->call.ctx));
-        show_rows(agg, from, views, args);
-        for (uint32_t i = 0; i < count; i++)
-            states[i] = suffix_at(agg, slider, agg->rows[from + i]);
-        TRY(agg->item->agg->update(&agg->call, args, count, states));
-        from += count;
-    }
-done:
-    return st;
-}
-
 /* Makes suffixes of all rows in the slider. */
 static Status renew_suffixes(Run *run, WindowAgg *agg, Slider *slider)
 {
@@ -171,13 +224,12 @@ static Status renew_suffixes(Run *run, WindowAgg *agg, Slider *slider)
 
     if (count > slider->capacity) {
         slider->capacity = MAX(count, 2 * slider->capacity);
-        TRY(run_alloc(run, (size_t)slider->capacity * agg->state_bytes, &memory));
+        TRY(scope_alloc_data(agg->call.ctx, run->scope, (size_t)slider->capacity * agg->state_bytes,
+                             &memory));
         slider->suffixes = memory;
-    } else {
-        memset(slider->suffixes, 0, (size_t)count * agg->state_bytes);
     }
     slider->suffix_first = slider->begin;
-    TRY(fill_leaves(agg, slider, slider->begin, slider->end));
+    TRY(fill_leaves(agg, slider->suffixes, slider->begin, slider->end));
     for (uint32_t row = slider->end - 1; row > slider->begin; row--) {
         if (row % BATCH_ROWS_MAX == 0)
             TRY(ctx_check_cancel(agg->call.ctx));
@@ -185,7 +237,7 @@ static Status renew_suffixes(Run *run, WindowAgg *agg, Slider *slider)
                                     suffix_at(agg, slider, row)));
     }
     slider->middle = slider->end;
-    memset(slider->tail, 0, agg->state_bytes);
+    clear_state(agg, slider->tail);
 done:
     return st;
 }
@@ -193,12 +245,24 @@ done:
 static void restart(const WindowAgg *agg, Slider *slider, uint32_t row)
 {
     slider->begin = slider->middle = slider->end = row;
-    memset(slider->tail, 0, agg->state_bytes);
+    clear_state(agg, slider->tail);
+}
+
+/* How a floating-point sum is rounded depends on where the suffixes were renewed. A small frame
+   begins anew with each slice, so that this does not depend on which worker had the one before. A
+   large frame goes on, as it would cost more to fill again than the slice does. */
+void window_agg_seek(WindowAgg *agg)
+{
+    if (agg->front.end - agg->front.begin < WINDOW_SLICE_ROWS)
+        restart(agg, &agg->front, 0);
+    if (agg->back.end - agg->back.begin < WINDOW_SLICE_ROWS)
+        restart(agg, &agg->back, 0);
 }
 
 /* Adds rows [range) to the state `into`; `only`: they are all that goes there. (A copy of the tail
    shares its buffers, so nothing may be added to it.) */
-static Status slide(Run *run, WindowAgg *agg, Slider *slider, RowRange range, void *into, bool only)
+static ALWAYS_INLINE Status slide(Run *run, WindowAgg *agg, Slider *slider, RowRange range,
+                                  void *into, bool only)
 {
     Status st = OK;
     const AggInfo *info = agg->item->agg;
@@ -206,16 +270,18 @@ static Status slide(Run *run, WindowAgg *agg, Slider *slider, RowRange range, vo
     /* What keeps all its input cannot be put together cheaply: it begins anew. */
     if (range.begin >= slider->end || (info->ordered && range.begin > slider->middle))
         restart(agg, slider, range.begin);
-    TRY(add_rows(agg, slider->end, range.end, slider->tail));
+    TRY(add_rows(run, agg, slider->end, range.end, slider->tail));
     slider->begin = range.begin;
     slider->end = range.end;
     if (range.begin > slider->middle)
         TRY(renew_suffixes(run, agg, slider));
     if (only && range.begin == slider->middle) {
-        memcpy(into, slider->tail, agg->state_bytes);
+        copy_state(agg, into, slider->tail);
         goto done;
     }
-    if (range.begin < slider->middle)
+    if (only && agg->leaves)
+        copy_state(agg, into, suffix_at(agg, slider, range.begin));
+    else if (range.begin < slider->middle)
         TRY(info->combine(&agg->call, into, suffix_at(agg, slider, range.begin)));
     TRY(info->combine(&agg->call, into, slider->tail));
 done:
@@ -226,16 +292,18 @@ static Status frame_state(Run *run, WindowAgg *agg, const Frame *frame, uint32_t
                           void *into)
 {
     Status st = OK;
-    RowRange ranges[3];
-    uint32_t count = frame_ranges(frame, i, row, ranges);
+    RowRange ranges[3], whole = {frame->begin[i], frame->end[i]};
 
-    memset(into, 0, agg->state_bytes);
+    clear_state(agg, into);
+    if (frame->plan->exclude == AST_EXCLUDE_NONE)
+        return whole.begin < whole.end ? slide(run, agg, &agg->front, whole, into, true) : OK;
+    uint32_t count = frame_ranges(frame, i, row, ranges);
     for (uint32_t k = 0; k < count; k++) {
         bool is_row = frame->plan->exclude == AST_EXCLUDE_TIES && ranges[k].begin == row &&
                       ranges[k].end == row + 1;
-        bool is_front = ranges[k].end <= row + 1 || frame->plan->exclude == AST_EXCLUDE_NONE;
+        bool is_front = ranges[k].end <= row + 1;
         if (is_row)
-            TRY(add_rows(agg, row, row + 1, into));
+            TRY(add_rows(run, agg, row, row + 1, into));
         else
             TRY(slide(run, agg, is_front ? &agg->front : &agg->back, ranges[k], into, count == 1));
     }

@@ -12,30 +12,84 @@ void frame_init(Frame *frame, Scope *scope, const WindowStage *stage, uint32_t a
         &frame->peer_at,         &frame->peer_number,   &frame->begin,      &frame->end};
 
     frame->plan = &stage->plan->window.frames[at];
+    frame->use = stage->frame_uses[at];
     frame->offsets = stage->offsets[at];
     for (uint32_t i = 0; i < ARRAY_COUNT(arrays); i++)
         *arrays[i] = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
 }
 
-static bool by_range(const WindowFrame *frame)
+void frame_begin(const Run *run, Frame *frame)
 {
-    return frame->mode == AST_FRAME_RANGE && (frame->start_offset || frame->end_offset);
-}
-
-Status frame_begin(Run *run, Frame *frame)
-{
-    Status st = OK;
     const WindowStage *stage = run->stage;
 
     frame->partitions = &run->partitions;
+    frame->peers = frame->use.peers ? &run->peers[frame->plan->order_count] : NULL;
     frame->partition = frame->peer = frame->number = 0;
     frame->range_key = NULL;
-    TRY(run_peers(run, frame->plan->order_count, &frame->peers));
-    if (by_range(frame->plan))
-        TRY(run_field(run, stage->key_fields[stage->plan->window.partition_count],
-                      &frame->range_key));
-done:
-    return st;
+    if (frame->use.bounds && frame_has_range_offset(frame->plan))
+        frame->range_key = &run->fields[stage->key_fields[stage->plan->window.partition_count]];
+}
+
+/* A later time plus a month may be an earlier one, and so may a later time plus a day where clocks
+   change. A bound then stays where an earlier row has put it, as in PostgreSQL. */
+bool frame_can_seek(const WindowStage *stage, uint32_t at)
+{
+    const WindowPlan *plan = &stage->plan->window;
+    const Expr *exprs[2] = {plan->frames[at].start_offset, plan->frames[at].end_offset};
+
+    for (uint32_t i = 0; i < 2; i++) {
+        const Datum *offset = &stage->offsets[at][i];
+
+        if (exprs[i] == NULL || offset->type.oid != OID_INTERVAL)
+            continue;
+        bool has_zone = plan->keys[plan->partition_count].expr->type.oid == OID_TIMESTAMPTZ;
+        if (offset->interval.months || (offset->interval.days && has_zone))
+            return false;
+    }
+    return true;
+}
+
+/* The number of the partition, or of the peers, that the row belongs to. */
+static uint32_t starts_find(const Starts *starts, uint32_t row)
+{
+    uint32_t low = 0, high = starts->count;
+
+    while (high - low > 1) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (starts->rows[middle] <= row)
+            low = middle;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* For RANGE with offsets. NULLs stand at one end of a partition and are nobody's neighbours but
+   each other's. */
+static void enter_partition(Frame *frame, uint32_t begin, uint32_t end)
+{
+    const Starts *peers = frame->peers;
+
+    if (vector_is_null(frame->range_key, begin))
+        begin = peers->rows[starts_find(peers, begin) + 1];
+    if (end > begin && vector_is_null(frame->range_key, end - 1))
+        end = peers->rows[starts_find(peers, end - 1)];
+    frame->valued_end = end;
+    frame->found[0] = frame->found[1] = begin;
+}
+
+void frame_seek(Frame *frame, uint32_t row)
+{
+    frame->partition = starts_find(frame->partitions, row);
+    const uint32_t *partition = &frame->partitions->rows[frame->partition];
+
+    if (frame->peers) {
+        frame->peer = starts_find(frame->peers, row);
+        frame->number = frame->peer - starts_find(frame->peers, partition[0]);
+    }
+    if (frame->range_key)
+        enter_partition(frame, partition[0], partition[1]);
 }
 
 // --- partitions and peers ----------------------------------------------------------------------
@@ -133,21 +187,6 @@ static void fill_bound(Frame *frame, uint32_t first, uint32_t rows, bool is_end)
 
 // --- RANGE with offsets ------------------------------------------------------------------------
 
-/* NULLs stand at one end of a partition and are nobody's neighbours but each other's. */
-static void enter_partition(Frame *frame, uint32_t i)
-{
-    const uint32_t *starts = frame->peers->rows;
-    uint32_t begin = frame->partition_begin[i], end = frame->partition_end[i];
-    uint32_t last = end;
-
-    if (vector_is_null(frame->range_key, begin))
-        begin = starts[frame->peer_at[i] + 1];
-    while (last > begin && vector_is_null(frame->range_key, last - 1))
-        last--;
-    frame->valued_end = last;
-    frame->found[0] = frame->found[1] = begin;
-}
-
 static Status range_bound(Run *run, Frame *frame, uint32_t i, uint32_t row, bool is_end)
 {
     Status st = OK;
@@ -178,7 +217,7 @@ static Status fill_ranges(Run *run, Frame *frame, uint32_t first, uint32_t rows)
 
     for (uint32_t i = 0; i < rows; i++) {
         if (first + i == frame->partition_begin[i])
-            enter_partition(frame, i);
+            enter_partition(frame, first + i, frame->partition_end[i]);
         TRY(range_bound(run, frame, i, first + i, false));
         TRY(range_bound(run, frame, i, first + i, true));
     }
@@ -194,7 +233,10 @@ Status frame_batch(Run *run, Frame *frame, uint32_t first, uint32_t rows)
     bool range = frame->range_key != NULL;
 
     fill_partitions(frame, first, rows);
-    fill_peers(frame, first, rows);
+    if (frame->peers)
+        fill_peers(frame, first, rows);
+    if (!frame->use.bounds)
+        return OK;
     if (!range || frame->plan->start_offset == NULL)
         fill_bound(frame, first, rows, false);
     if (!range || frame->plan->end_offset == NULL)
@@ -218,11 +260,11 @@ uint32_t frame_ranges(const Frame *frame, uint32_t i, uint32_t row, RowRange out
     uint32_t begin = frame->begin[i], end = frame->end[i], count = 0;
     AstFrameExclude exclude = frame->plan->exclude;
     bool only_row = exclude == AST_EXCLUDE_CURRENT_ROW;
-    uint32_t hole_begin = only_row ? row : frame->peer_begin[i];
-    uint32_t hole_end = only_row ? row + 1 : frame->peer_end[i];
 
     if (exclude == AST_EXCLUDE_NONE)
         return add_range(out, 0, begin, end);
+    uint32_t hole_begin = only_row ? row : frame->peer_begin[i];
+    uint32_t hole_end = only_row ? row + 1 : frame->peer_end[i];
     count = add_range(out, count, begin, MIN(end, hole_begin));
     if (exclude == AST_EXCLUDE_TIES && row >= begin && row < end)
         count = add_range(out, count, row, row + 1);

@@ -179,6 +179,15 @@ static int compare(const Vector *keys, Family family, uint32_t row, const Bound 
     return numeric_compare(&key, &bound->decimal);
 }
 
+static bool is_reached(const RangeSearch *search, Family family, uint32_t row, const Bound *bound)
+{
+    int order = compare(search->keys, family, row, bound);
+
+    order = search->descending ? -order : order;
+    return search->after ? order > 0 : order >= 0;
+}
+
+/* The row is mostly among the next few, but far away at the start of a slice. So the steps grow. */
 Status range_search(Run *run, const RangeSearch *search, uint32_t row, RowRange within,
                     uint32_t *out)
 {
@@ -187,12 +196,15 @@ Status range_search(Run *run, const RangeSearch *search, uint32_t row, RowRange 
     Bound bound;
 
     TRY(move_key(run, search, row, &bound));
-    for (*out = within.begin; *out < within.end; ++*out) {
-        int order = compare(search->keys, family, *out, &bound);
-        order = search->descending ? -order : order;
-        if (search->after ? order > 0 : order >= 0)
-            break;
+    for (uint32_t from = within.begin; within.begin < within.end;) {
+        uint32_t step = MIN((within.begin - from) / 2, (within.end - within.begin) / 2);
+
+        if (is_reached(search, family, within.begin + step, &bound))
+            within.end = within.begin + step;
+        else
+            within.begin += step + 1;
     }
+    *out = within.begin;
 done:
     return st;
 }

@@ -12,13 +12,13 @@ struct PartReader {
     Scope *scopes[2]; /* of the rows given out, and of those kept for the next call, in turn */
     uint32_t current;
     TupleBuffer tuples;
-    Tuple *rows;
+    SortEntry *rows;
     uint32_t count, capacity;
     uint32_t given; /* rows of the last call; those behind them are still to come */
     uint32_t last;  /* where the last partition begins */
 };
 
-Status part_reader_open(Worker *worker, Scope *scope, const WindowStage *stage, PartSorters part,
+Status part_reader_open(Worker *worker, Scope *scope, const WindowStage *stage, Sorters part,
                         PartReader **out)
 {
     Status st = OK;
@@ -26,16 +26,17 @@ Status part_reader_open(Worker *worker, Scope *scope, const WindowStage *stage, 
     ARRAY(SpillFile *) runs = {0};
 
     for (uint32_t i = 0; i < part.count; i++) {
-        Sorter *sorter = part.sorters[i];
+        Sorter *sorter = part.list[i];
         TRY(sorter_spill(worker, sorter));
         for (uint32_t k = 0; k < sorter->runs.count; k++)
             array_push(scope, &runs, sorter->runs.data[k]);
     }
     reader->stage = stage;
-    reader->layout = &part.sorters[0]->layout;
+    reader->layout = &part.list[0]->layout;
     reader->scopes[0] = scope_open(scope, "partitions");
     reader->scopes[1] = scope_open(scope, "partitions");
-    TRY(run_merge_open(worker->ctx, scope, reader->layout, runs.data, runs.count, &reader->merge));
+    TRY(run_merge_open(worker->ctx, scope, &part.list[0]->order, runs.data, runs.count,
+                       &reader->merge));
     *out = reader;
 done:
     return st;
@@ -66,15 +67,15 @@ static Status keep(Ctx *ctx, PartReader *reader, Tuple tuple)
         uint32_t capacity = MAX(2 * reader->capacity, BATCH_ROWS_MAX);
         if (reader->capacity > NO_ROW / 4)
             FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "too many rows in one window");
-        TRY(scope_alloc_data(ctx, reader->scopes[reader->current], capacity * sizeof(Tuple),
+        TRY(scope_alloc_data(ctx, reader->scopes[reader->current], capacity * sizeof(SortEntry),
                              &memory));
         if (reader->count)
-            memcpy(memory, reader->rows, reader->count * sizeof(Tuple));
+            memcpy(memory, reader->rows, reader->count * sizeof(SortEntry));
         reader->rows = memory;
         reader->capacity = capacity;
     }
-    TRY(tuple_buffer_copy(ctx, &reader->tuples, tuple, &reader->rows[reader->count]));
-    if (reader->count && !same_partition(reader, reader->rows[reader->count - 1], tuple))
+    TRY(tuple_buffer_copy(ctx, &reader->tuples, tuple, &reader->rows[reader->count].tuple));
+    if (reader->count && !same_partition(reader, reader->rows[reader->count - 1].tuple, tuple))
         reader->last = reader->count;
     reader->count++;
 done:
@@ -85,7 +86,7 @@ done:
 static Status turn(Ctx *ctx, PartReader *reader)
 {
     Status st = OK;
-    Tuple *rows = reader->rows;
+    SortEntry *rows = reader->rows;
     uint32_t from = reader->given, to = reader->count;
 
     reader->current = !reader->current;
@@ -93,12 +94,12 @@ static Status turn(Ctx *ctx, PartReader *reader)
     tuple_buffer_init(&reader->tuples, reader->scopes[reader->current], reader->layout);
     reader->count = reader->capacity = reader->last = reader->given = 0;
     for (uint32_t i = from; i < to; i++)
-        TRY(keep(ctx, reader, rows[i]));
+        TRY(keep(ctx, reader, rows[i].tuple));
 done:
     return st;
 }
 
-Status part_reader_next(Worker *worker, PartReader *reader, Tuple **tuples, uint32_t *count)
+Status part_reader_next(Worker *worker, PartReader *reader, SortEntry **entries, uint32_t *count)
 {
     Status st = OK;
     Tuple read[BATCH_ROWS_MAX];
@@ -113,7 +114,7 @@ Status part_reader_next(Worker *worker, PartReader *reader, Tuple **tuples, uint
             break;
     }
     reader->given = more ? reader->last : reader->count;
-    *tuples = reader->rows;
+    *entries = reader->rows;
     *count = reader->given;
 done:
     return st;

@@ -122,12 +122,13 @@ static Status grow(WindowStream *self, uint64_t rows)
                            "too many rows in one window");
     run->scope = scope_open(run->worker->scope, "run");
     run->capacity = (uint32_t)align_up(2 * rows, 64);
-    run->identity = NULL;
+    run->passed = NULL;
     run->fields = scope_new_array(run->scope, Vector, count + 1);
     for (uint32_t i = 0; i < count; i++)
         TRY(move_field(run, before.rows_count ? &before.fields[i] : NULL, self->stage->types[i],
                        &run->fields[i]));
-    TRY(window_calls_begin(&self->calls));
+    TRY(run_filter(run, 0));
+    window_calls_begin(&self->calls);
     scope_close(before.scope);
 done:
     return st;
@@ -170,10 +171,7 @@ static Status pull(Worker *worker, WindowStream *self)
         TRY(append_field(self, i, values, in.rows_count));
     }
     self->starts[1] = run->rows_count += in.rows_count;
-    for (uint32_t i = 0; i < stage->items_count; i++) {
-        if (self->calls.aggs[i])
-            window_agg_extend(run, self->calls.aggs[i], first);
-    }
+    TRY(run_filter(run, first));
 done:
     return st;
 }
@@ -187,8 +185,6 @@ static Status stream_begin(Worker *worker, Source *source, uint32_t morsel UNUSE
     Run *run = &self->calls.run;
 
     window_calls_init(worker, stage, &self->calls);
-    run->gathered = scope_new_array(worker->scope, bool, stage->fields_count + 1);
-    memset(run->gathered, true, stage->fields_count);
     run->partitions = (Starts){.rows = self->starts, .count = 1};
     run->peers = &run->partitions;
     self->payloads = scope_open(worker->scope, "window values");

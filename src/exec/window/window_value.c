@@ -32,7 +32,7 @@ static Status fill_ntile(Run *run, const WindowItem *item, const Frame *f, uint3
     Status st = OK;
     const Vector *buckets;
 
-    TRY(run_operand(run, &item->args[0], &buckets));
+    buckets = run_operand(run, run->worker->batch, &item->args[0]);
     for (uint32_t i = 0; i < rows; i++) {
         uint32_t begin = f->partition_begin[i], size = f->partition_end[i] - begin;
         uint32_t row = first + i - begin;
@@ -86,18 +86,17 @@ static void pick_rows(Scope *scope, const Vector *from, const uint32_t *at, uint
 }
 
 /* lag and lead: beyond the partition stands the default, of the current row. */
-static Status fill_shifted(Run *run, const WindowItem *item, const Frame *f, uint32_t first,
-                           uint32_t rows, Vector *out)
+static void fill_shifted(Run *run, const WindowItem *item, const Frame *f, uint32_t first,
+                         uint32_t rows, Vector *out)
 {
-    Status st = OK;
     const Vector *values, *offsets = NULL, *defaults;
     uint32_t at[BATCH_ROWS_MAX], beyond[BATCH_ROWS_MAX], beyond_count = 0;
     bool back = item->expr->window->kind == WINDOW_LAG;
     Scope *scope = run->worker->batch;
 
-    TRY(run_operand(run, &item->args[0], &values));
+    values = run_operand(run, run->worker->batch, &item->args[0]);
     if (item->expr->args_count > 1)
-        TRY(run_operand(run, &item->args[1], &offsets));
+        offsets = run_operand(run, run->worker->batch, &item->args[1]);
     for (uint32_t i = 0; i < rows; i++) {
         uint32_t row = first + i;
         bool unknown = offsets && vector_is_null(offsets, row);
@@ -110,8 +109,8 @@ static Status fill_shifted(Run *run, const WindowItem *item, const Frame *f, uin
     }
     pick_rows(scope, values, at, rows, out);
     if (item->expr->args_count < 3 || beyond_count == 0)
-        goto done;
-    TRY(run_operand(run, &item->args[2], &defaults));
+        return;
+    defaults = run_operand(run, run->worker->batch, &item->args[2]);
     uint64_t *validity = vector_make_validity(out, scope, rows);
     size_t width = phys_size[out->phys];
     for (uint32_t i = 0; i < beyond_count; i++) {
@@ -122,8 +121,6 @@ static Status fill_shifted(Run *run, const WindowItem *item, const Frame *f, uin
         memcpy((char *)out->values + to * width,
                (const char *)defaults->values + vector_index(defaults, row) * width, width);
     }
-done:
-    return st;
 }
 
 /* The frame's n-th row, from 0. */
@@ -157,9 +154,9 @@ static Status fill_nth(Run *run, const WindowItem *item, const Frame *f, uint32_
     WindowKind kind = item->expr->window->kind;
     uint32_t at[BATCH_ROWS_MAX];
 
-    TRY(run_operand(run, &item->args[0], &values));
+    values = run_operand(run, run->worker->batch, &item->args[0]);
     if (kind == WINDOW_NTH_VALUE)
-        TRY(run_operand(run, &item->args[1], &numbers));
+        numbers = run_operand(run, run->worker->batch, &item->args[1]);
     for (uint32_t i = 0; i < rows; i++) {
         uint32_t row = first + i;
         int32_t n = 1;
@@ -191,7 +188,7 @@ Status window_value(Run *run, const WindowItem *item, const Frame *frame, uint32
     switch (kind) {
     case WINDOW_NTILE: return fill_ntile(run, item, frame, first, rows, out);
     case WINDOW_LAG:
-    case WINDOW_LEAD: return fill_shifted(run, item, frame, first, rows, out);
+    case WINDOW_LEAD: fill_shifted(run, item, frame, first, rows, out); return OK;
     case WINDOW_FIRST_VALUE:
     case WINDOW_LAST_VALUE:
     case WINDOW_NTH_VALUE: return fill_nth(run, item, frame, first, rows, out);
