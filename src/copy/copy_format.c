@@ -6,7 +6,7 @@
 #include "copy/copy_format.h"
 
 #ifdef __SSE2__
-#include <emmintrin.h>
+#include <immintrin.h>
 #endif
 
 /* Of a line that is quoted in an error. */

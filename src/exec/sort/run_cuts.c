@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The marks of all runs are merged, and every so many of them become a cut. See run_cuts.h.
+// The marks of all runs are merged, and every so many of them become a cut. The marks on
+// either side of it, in each run, bound the number of rows before it. See run_cuts.h.
 #include "exec/sort/run_cuts.h"
 
 /* To find a cut, a merge reads about half the rows between two marks of each run. */

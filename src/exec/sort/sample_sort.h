@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A stable sort of entries by all workers of a query.
+// A stable sort of entries by all workers of a query. The rows are split into ranges of the order,
+// and each range is sorted by one worker.
 #ifndef DBASPOT_EXEC_SORT_SAMPLE_SORT_H
 #define DBASPOT_EXEC_SORT_SAMPLE_SORT_H
 

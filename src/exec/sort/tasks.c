@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Workers take the numbers from one counter. See tasks.h.
+// Workers take the numbers from one counter. Between two tasks a worker gives way to short queries
+// and waits for its tenant's CPU share, as it does between batches. See tasks.h.
 #include "exec/sort/tasks.h"
 
 #include "exec/pool.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A parallel loop, for the phases of sorts and windows that are no pipelines.
+// A parallel loop, for the phases of sorts and windows that are no pipelines. The calling thread
+// takes part, so the loop ends even if the pool has no free thread.
 #ifndef DBASPOT_EXEC_SORT_TASKS_H
 #define DBASPOT_EXEC_SORT_TASKS_H
 
