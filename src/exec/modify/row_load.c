@@ -7,6 +7,7 @@
 // batch is given to the load last, so that one that must wait for a lock has left nothing there.
 #include "exec/modify/row_writer.h"
 
+#include "base/scratch.h"
 #include "catalog/row_stamp.h"
 #include "catalog/table_layout.h"
 #include "exec/fast_paths.h"
@@ -86,10 +87,10 @@ static void key_vector(RowWriter *writer, uint32_t rows, Vector *out)
 {
     static const uint8_t masks[2 * STRVIEW_INLINE_MAX] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
                                                           0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
+    StrView *views = scope_new_scratch(writer->worker->batch, StrView, rows);
 
-    vector_init_flat(out, writer->worker->batch, sql_type(OID_BYTEA), rows);
+    *out = (Vector){.type = sql_type(OID_BYTEA), .phys = PHYS_STRING, .values = views};
     strbuf_reserve(&writer->keys.bytes, STRVIEW_INLINE_MAX);
-    StrView *views = vector_flat(out, StrView);
     const ByteList keys = writer->keys; /* which no store can change */
 
     for (uint32_t row = 0; row < rows; row++) {

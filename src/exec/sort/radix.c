@@ -80,8 +80,8 @@ static void distribute(const SortEntry *from, uint32_t count, Digit digit, SortE
 }
 
 /* Each level of the recursion takes at least five bits of the words. */
-static Status sort_by_word(Ctx *ctx, const RadixSort *sort, uint32_t begin, uint32_t count,
-                           SortEntry *scratch)
+static NOINLINE Status sort_by_word(Ctx *ctx, const RadixSort *sort, uint32_t begin, uint32_t count,
+                                    SortEntry *scratch)
 {
     Status st = OK;
     SortEntry *entries = sort->entries + begin;

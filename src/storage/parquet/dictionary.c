@@ -9,8 +9,11 @@
 #include "base/hash.h"
 
 /* An entry takes four bytes at least, so this is never more than half full. */
-#define VALUES_MAX (PARQUET_DICTIONARY_BYTES / 4 + 1)
-#define SLOTS_MAX  (2 * PARQUET_DICTIONARY_BYTES / 4)
+#define VALUES_MAX         (PARQUET_DICTIONARY_BYTES / 4 + 1)
+#define SLOTS_MAX          (2 * PARQUET_DICTIONARY_BYTES / 4)
+/* With as many distinct values as a dictionary can hold, these would have about 30 repetitions. */
+#define PROBED_VALUES      1024
+#define PROBED_REPEATS_MIN 4
 static_assert((SLOTS_MAX & (SLOTS_MAX - 1)) == 0, "slots are chosen by a mask");
 
 /* One multiplication. Numbers that are close together, as most of a column's are, do not collide.
@@ -89,10 +92,10 @@ static void clear(ColumnEncoder *encoder, uint32_t values)
 }
 
 /* Inlined for each physical type. False if the dictionary is full. */
-static ALWAYS_INLINE bool find_codes(ColumnEncoder *encoder, Physical physical, uint32_t *to)
+static ALWAYS_INLINE bool find_codes(ColumnEncoder *encoder, const ColumnBuffer *column,
+                                     Physical physical, uint32_t *to)
 {
     const Leaf *leaf = encoder->leaf;
-    const ColumnBuffer *column = encoder->column;
     DictionaryBuilder dictionary = encoder->dictionary;
     size_t size = leaf_value_bytes(leaf);
     uint32_t code = 0;
@@ -118,27 +121,49 @@ static ALWAYS_INLINE bool find_codes(ColumnEncoder *encoder, Physical physical, 
     return true;
 }
 
+static bool find_all_codes(ColumnEncoder *encoder, const ColumnBuffer *column, uint32_t *to)
+{
+    clear(encoder, column->count);
+    switch (encoder->leaf->physical) {
+    case PHYSICAL_BYTES: return find_codes(encoder, column, PHYSICAL_BYTES, to);
+    case PHYSICAL_INT32:
+    case PHYSICAL_FLOAT: return find_codes(encoder, column, PHYSICAL_INT32, to);
+    case PHYSICAL_INT64:
+    case PHYSICAL_DOUBLE: return find_codes(encoder, column, PHYSICAL_INT64, to);
+    default: return find_codes(encoder, column, PHYSICAL_FIXED, to);
+    }
+}
+
+/* Whether the first values of the column hardly repeat. */
+static bool begins_distinct(ColumnEncoder *encoder)
+{
+    PageValues page = encoder->column->pages.data[0];
+    ColumnBuffer start = {.pages = {.data = &page, .count = 1}, .count = PROBED_VALUES};
+    uint32_t codes[PROBED_VALUES];
+
+    if (page.count < PROBED_VALUES)
+        return false;
+    page.count = PROBED_VALUES;
+    return !find_all_codes(encoder, &start, codes) ||
+           encoder->dictionary.count > PROBED_VALUES - PROBED_REPEATS_MIN;
+}
+
 Status dictionary_build(Ctx *ctx, ColumnEncoder *encoder, uint32_t **codes)
 {
     Status st = OK;
     uint32_t count = encoder->column->count;
+    bool *had_no_codes = &encoder->writer->had_no_codes[encoder->leaf - encoder->writer->leaves];
     void *memory;
-    bool fits;
 
     *codes = NULL;
     if (encoder->leaf->physical == PHYSICAL_BOOLEAN || count == 0)
         return OK;
-    clear(encoder, count);
+    /* Filling a dictionary only to give it up costs as much as the rest of the encoding. */
+    if (*had_no_codes && begins_distinct(encoder))
+        return OK;
     TRY(scope_alloc_data(ctx, encoder->scratch, count * sizeof(uint32_t), &memory));
-    switch (encoder->leaf->physical) {
-    case PHYSICAL_BYTES: fits = find_codes(encoder, PHYSICAL_BYTES, memory); break;
-    case PHYSICAL_INT32:
-    case PHYSICAL_FLOAT: fits = find_codes(encoder, PHYSICAL_INT32, memory); break;
-    case PHYSICAL_INT64:
-    case PHYSICAL_DOUBLE: fits = find_codes(encoder, PHYSICAL_INT64, memory); break;
-    default: fits = find_codes(encoder, PHYSICAL_FIXED, memory); break;
-    }
-    if (fits)
+    *had_no_codes = !find_all_codes(encoder, encoder->column, memory);
+    if (!*had_no_codes)
         *codes = memory;
 done:
     return st;

@@ -4,6 +4,7 @@
 // writer's thread in the place of tasks that never begin.
 #include "storage/parquet/parquet.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
 #include "os/sim_disk.h"
 #include "os/thread.h"
@@ -142,10 +143,44 @@ static void an_abandoned_writer_finishes_its_tasks(void **state UNUSED)
     sim_disk_free(disk);
 }
 
+/* The writer tries less hard for a dictionary after a chunk that had too many values for one. */
+static void few_values_after_many_get_a_dictionary(void **state UNUSED)
+{
+    enum { GROUPS = 3, FEW = 5000 };
+    SimDisk *disk = sim_disk_new(1);
+    Scope *scope = scope_open(NULL, "writer");
+    File *file = new_file(disk);
+    ParquetColumn column = {.name = STR("a"), .type = sql_type(OID_INT8)};
+    ParquetWriterOptions options = {.columns = &column, .columns_count = 1, .group_rows = ROWS};
+    ParquetWriter *writer;
+    ParquetFile *opened;
+    uint64_t bytes;
+    Vector v;
+
+    vector_init_flat(&v, scope, column.type, ROWS);
+    must(parquet_writer_open(&ctx, scope, file, &options, &writer));
+    for (uint32_t group = 0; group < GROUPS; group++) {
+        for (uint32_t row = 0; row < ROWS; row++) {
+            uint64_t value = hash_u64(row + 1);
+
+            vector_flat(&v, uint64_t)[row] = group + 1 < GROUPS ? value : hash_u64(value % FEW);
+        }
+        must(parquet_writer_write(&ctx, writer, &(Batch){ROWS, 1, &v}));
+    }
+    must(parquet_writer_finish(&ctx, writer, &bytes));
+    must(parquet_open(&ctx, scope, file, 0, &opened));
+    assert_int_equal(parquet_stats(opened, 1, 0)->distinct_count, -1);
+    assert_in_range(parquet_stats(opened, 2, 0)->distinct_count, FEW - FEW / 10, FEW);
+    scope_close(scope);
+    file_close(file);
+    sim_disk_free(disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tasks_write_the_same_bytes),
+        cmocka_unit_test(few_values_after_many_get_a_dictionary),
         cmocka_unit_test(an_abandoned_writer_finishes_its_tasks),
     };
 

@@ -28,6 +28,7 @@ static void describe_columns(ParquetWriter *writer)
 
     strbuf_init(&types);
     strbuf_init(&names);
+    writer->had_no_codes = scope_new_array(writer->scope, bool, options->columns_count);
     writer->leaves = scope_new_array(writer->scope, Leaf, options->columns_count);
     for (uint32_t i = 0; i < options->columns_count; i++) {
         SqlType type = options->columns[i].type;

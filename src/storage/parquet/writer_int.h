@@ -119,9 +119,10 @@ struct ParquetWriter {
     Scope *scope;
     ParquetWriterOptions options;
     Leaf *leaves;
-    RowGroup group; /* is being gathered */
-    uint32_t rows;  /* gathered */
-    char *strings;  /* free memory for strings */
+    bool *had_no_codes; /* by column: its last chunk had too many values for a dictionary */
+    RowGroup group;     /* is being gathered */
+    uint32_t rows;      /* gathered */
+    char *strings;      /* free memory for strings */
     size_t strings_left;
     ColumnEncoder *encoders; /* the first is for the writer's thread, the others for tasks */
     uint32_t encoders_count;
