@@ -69,7 +69,7 @@ SELECT count(*), sum(price) FROM (
   SELECT DISTINCT ON (customer) customer, sold, price FROM sale ORDER BY customer, sold DESC) q;
 
 -- sort on text with a deep OFFSET
-SELECT md5(ticket::text || item) AS tag FROM sale ORDER BY tag OFFSET 1500000 LIMIT 3;
+SELECT 'customer' || customer || 'ticket' || ticket AS tag FROM sale ORDER BY tag OFFSET 1500000 LIMIT 3;
 
 -- moving average without partitions
 SELECT round(sum(mean) / 1000) FROM (
