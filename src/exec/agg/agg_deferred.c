@@ -7,7 +7,6 @@
 #include "exec/agg/agg.h"
 
 #include "base/scratch.h"
-#include "base/vectorize.h"
 
 #define ORDER_KEYS_MAX 16
 #define SLICE_ROWS_MIN 16384
@@ -334,7 +333,8 @@ static Status feed_runs(Feed *feed, Sorter *const *sorters, uint32_t count)
         for (uint32_t k = 0; k < sorters[i]->runs.count; k++)
             array_push(feed->scope, &runs, sorters[i]->runs.data[k]);
     }
-    TRY(run_merge_open(worker->ctx, feed->scope, feed->layout, runs.data, runs.count, &merge));
+    TRY(run_merge_open(worker->ctx, feed->scope, &sorters[0]->order, runs.data, runs.count,
+                       &merge));
     do {
         TRY(run_merge_next(worker->ctx, merge, feed->tuples, BATCH_ROWS_MAX, &rows));
         if (rows)
@@ -352,10 +352,7 @@ static Status feed_entries(Feed *feed, const SortEntry *entries, uint64_t count)
 
     for (uint64_t first = 0; first < count; first += BATCH_ROWS_MAX) {
         uint32_t rows = (uint32_t)MIN(count - first, BATCH_ROWS_MAX);
-        for (uint32_t i = 0; i < rows; i++) {
-            feed->tuples[i] = entries[first + i].tuple;
-            prefetch_far(feed->tuples[i]);
-        }
+        sort_entries_fetch(feed->layout, entries + first, rows, feed->tuples);
         TRY(feed_tuples(feed, rows));
     }
 done:
@@ -414,34 +411,6 @@ done:
     return st;
 }
 
-static Status sort_states(Worker *worker, void *arg)
-{
-    Status st = OK;
-    Completion *work = arg;
-    uint32_t at;
-
-    while ((at = atomic_fetch_add(&work->next, 1)) < work->count)
-        TRY(sorter_sort(worker->ctx, work->states[at]->ordered[work->at]));
-done:
-    return st;
-}
-
-/* Sorts the rows that the states have in memory into one list. */
-static Status sort_rows(Feed *feed, Completion *work, Sorter *const *sorters, SortEntry **entries,
-                        uint64_t *count)
-{
-    Status st = OK;
-    Worker *worker = feed->worker;
-
-    if (work->count > 1)
-        TRY(query_parallel(worker->query, work->count, sort_states, work));
-    else
-        TRY(sort_states(worker, work));
-    TRY(sorters_merge(worker->ctx, feed->scope, sorters, work->count, entries, count));
-done:
-    return st;
-}
-
 static Status complete_ordered(Worker *worker, Completion *work)
 {
     Status st = OK;
@@ -463,7 +432,11 @@ static Status complete_ordered(Worker *worker, Completion *work)
         TRY(feed_runs(&feed, sorters, work->count));
         goto done;
     }
-    TRY(sort_rows(&feed, work, sorters, &entries, &count));
+    if (work->self->plain)
+        TRY(sorters_sort(worker->query, scope, (Sorters){sorters, work->count}, SORT_WANTS_ALL,
+                         &entries, &count));
+    else
+        TRY(sorters_merge(worker->ctx, scope, sorters, work->count, &entries, &count));
     TRY(feed_sorted(&feed, work, entries, count));
 done:
     scope_close(scope);
