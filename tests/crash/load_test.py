@@ -85,6 +85,26 @@ def crash(server, first, seconds):
     return loader.told
 
 
+def lose_temporary_files(program, directory):
+    """A temporary table's files are not synced, so a power failure may leave them empty."""
+    server = start(program, directory)
+    try:
+        with Client(server) as client:
+            client.rows("CREATE TEMP TABLE scratch AS SELECT i FROM generate_series(1, 100000) i")
+            client.rows("CHECKPOINT")
+            names = {pathlib.Path(path).name for path, in
+                     client.rows("SELECT path FROM dbaspot.files WHERE table_name = 'scratch'")}
+            server.process.kill()
+            server.process.wait()
+        expect(names, "the temporary table has no files")
+        for name in names:
+            os.truncate(pathlib.Path(directory, "data", "ros", name), 0)
+        server = start(program, directory)
+        server.stop()
+    finally:
+        server.process.kill()
+
+
 def main():
     """See above."""
     rounds = int(sys.argv[2]) if len(sys.argv) > 2 else ROUNDS
@@ -103,6 +123,7 @@ def main():
             expect(there[:told + 1] == list(range(told + 1)), f"{told} was acknowledged: {there}")
             first = there[-1] + 1
         server.stop()
+        lose_temporary_files(sys.argv[1], directory)
         subprocess.run([sys.argv[1], "check", os.path.join(directory, "data")], check=True)
     finally:
         if server.process.poll() is None:
