@@ -130,6 +130,19 @@ def test_scans_of_streamed_columns_follow_a_model(program):
     follow_model(program, "--cache-limit", "400kB")
 
 
+def test_rows_with_large_values_are_patched_in_their_other_columns(program):
+    large = "repeat(md5(id::text), 3000)"
+    with items(program) as (client, _):
+        client.rows(f"UPDATE item SET n = 100, note = {large} WHERE id % 400 = 0;"
+                    f"INSERT INTO item SELECT id + 1, 0, 1000, NULL, {large} FROM item WHERE id % 400 = 0")
+        changed = 2 * ROWS // 400
+        for query, expected in (("SELECT sum(n) FROM item WHERE n >= 100", 1100 * changed),
+                                ("SELECT sum(length(note)) FROM item WHERE n >= 100", 2 * 96000 * changed)):
+            for _ in range(8):
+                expect(client.value(query) == str(expected), query)
+        await_patches(client, "SELECT sum(n) FROM item")
+
+
 def scanned(client, query):
     """The figures of the plan's scan, by their labels."""
     plan = "\n".join(line for line, in client.rows(f"EXPLAIN ANALYZE {query}"))

@@ -66,6 +66,8 @@ typedef struct OverflowReader {
 /* Replaces the stubs among the rows with ordinary rows, in `scope`. */
 Status overflow_expand(Ctx *ctx, Scope *scope, const OverflowReader *reader, const Str *keys,
                        Str *rows, uint32_t count);
+/* Replaces the stubs with the rows that they contain, which have placeholders for large values. */
+Status overflow_strip(Ctx *ctx, Str *rows, uint32_t count);
 /* How many rows a scan should take after these, to bound the memory of expanding them. */
 uint32_t overflow_next_batch(const Str *rows, uint32_t count, uint32_t batch_rows);
 

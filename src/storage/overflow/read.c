@@ -133,6 +133,21 @@ done:
     return st;
 }
 
+Status overflow_strip(Ctx *ctx, Str *rows, uint32_t count)
+{
+    Status st = OK;
+    Stub stub;
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!overflow_is_stub(rows[i]))
+            continue;
+        TRY(stub_parse(ctx, rows[i], &stub));
+        rows[i] = stub.row;
+    }
+done:
+    return st;
+}
+
 uint32_t overflow_next_batch(const Str *rows, uint32_t count, uint32_t batch_rows)
 {
     size_t bytes = 1;

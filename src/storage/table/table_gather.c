@@ -10,6 +10,7 @@
 #include "storage/table/table_news.h"
 
 #include "base/array.h"
+#include "storage/overflow/overflow.h"
 
 #include <stdlib.h>
 
@@ -111,13 +112,19 @@ done:
 
 static Status patch_updated(Ctx *ctx, Gathering *self)
 {
+    Status st = OK;
     uint32_t count = self->updated_rows.count;
     UpdatedRows rows = {count, self->updated_rows.data, self->updated_versions.data,
                         self->old_versions.count == count ? self->old_versions.data : NULL};
 
+    if (count == 0)
+        return OK;
+    TRY(overflow_strip(ctx, self->updated_versions.data, count));
+    TRY(patch_maker_add(ctx, self->patches, &rows));
     self->patched_count += count;
     self->updated_rows.count = self->updated_versions.count = self->old_versions.count = 0;
-    return count ? patch_maker_add(ctx, self->patches, &rows) : OK;
+done:
+    return st;
 }
 
 static Status add_rows(Ctx *ctx, Gathering *self)
@@ -247,6 +254,7 @@ static Status make_chunks(Ctx *ctx, Gathering *self, NewsColumn *columns)
 
     for (uint32_t i = 0; i < rows_count; i++)
         rows[i] = self->rows.data[i].ptr ? self->rows.data[i] : self->live;
+    TRY(overflow_strip(ctx, rows, rows_count));
     const RowCodec *codec =
         row_codec_new(self->own, self->columns.relation, self->columns.columns, count);
     TRY(row_decode(ctx, self->own, codec, rows, rows_count, &batch));
