@@ -4,19 +4,29 @@
 // that no context outlives it; errors of the library become ours. See crypto.h.
 #include "os/crypto.h"
 
+#include "os/thread.h"
+
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-static const EVP_MD *algorithm(DigestKind kind)
+static const char *const digest_names[] = {[DIGEST_MD5] = "MD5",
+                                           [DIGEST_SHA224] = "SHA224",
+                                           [DIGEST_SHA256] = "SHA256",
+                                           [DIGEST_SHA384] = "SHA384",
+                                           [DIGEST_SHA512] = "SHA512"};
+/* They last as long as the process. One that no provider offers is NULL. */
+static EVP_MD *algorithms[ARRAY_COUNT(digest_names)];
+static Once algorithms_once = ONCE_INIT;
+
+/* Given EVP_md5() or its like, OpenSSL would search its providers under a lock for each digest. */
+static void fetch_algorithms(void)
 {
-    switch (kind) {
-    case DIGEST_MD5: return EVP_md5();
-    case DIGEST_SHA224: return EVP_sha224();
-    case DIGEST_SHA256: return EVP_sha256();
-    case DIGEST_SHA384: return EVP_sha384();
-    default: return EVP_sha512();
+    for (size_t i = 0; i < ARRAY_COUNT(algorithms); i++) {
+        algorithms[i] = EVP_MD_fetch(NULL, digest_names[i], NULL);
+        if (algorithms[i] == NULL)
+            ERR_clear_error();
     }
 }
 
@@ -51,7 +61,8 @@ Status crypto_digest(Ctx *ctx, DigestKind kind, Str bytes, uint8_t out[DIGEST_BY
     unsigned int length = 0;
     static_assert(EVP_MAX_MD_SIZE <= DIGEST_BYTES_MAX, "a digest fits");
 
-    if (!digest(ctx, algorithm(kind), bytes, out, &length))
+    once_run(&algorithms_once, fetch_algorithms);
+    if (algorithms[kind] == NULL || !digest(ctx, algorithms[kind], bytes, out, &length))
         return ctx_check_cancel(ctx) != OK
                    ? E_QUERY_CANCELED
                    : error_raise(ctx, E_INTERNAL, "could not compute a digest: unsupported");
