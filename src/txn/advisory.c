@@ -6,7 +6,7 @@
 
 #include "base/hash.h"
 #include "base/memory.h"
-#include "txn/lock.h"
+#include "txn/lock_int.h"
 #include "txn/shown.h"
 
 #define KEY_BYTES 9
@@ -16,6 +16,7 @@ typedef struct Held {
     bool shared;
     uint32_t count;
     uint32_t since_mark;
+    uint32_t at;                             /* its position in `listed` */
     struct Held *next;                       /* in its bucket */
     struct Held *next_recent, **recent_link; /* recent_link NULL: not taken since the mark */
 } Held;
@@ -23,6 +24,7 @@ typedef struct Held {
 struct AdvisoryLocks {
     LockTable *table;
     LockOwner owner;
+    Held **listed; /* in the order of the owner's locks, with room for buckets_count */
     Held **buckets;
     uint32_t buckets_count; /* 0 or a power of two */
     uint32_t held_count;
@@ -97,27 +99,23 @@ static void put_in_bucket(AdvisoryLocks *locks, Held *held)
 
 static void grow(AdvisoryLocks *locks)
 {
-    Held **old = locks->buckets;
-    uint32_t old_count = locks->buckets_count;
-
-    locks->buckets_count = old_count ? old_count * 2 : 8;
+    mem_free(locks->buckets);
+    locks->buckets_count = MAX(locks->buckets_count * 2, 8);
     locks->buckets = mem_alloc_zero(sizeof(Held *) * locks->buckets_count);
-    for (uint32_t i = 0; i < old_count; i++) {
-        for (Held *held = old[i], *next; held; held = next) {
-            next = held->next;
-            put_in_bucket(locks, held);
-        }
-    }
-    mem_free(old);
+    locks->listed = mem_realloc(locks->listed, sizeof(Held *) * locks->buckets_count);
+    for (uint32_t i = 0; i < locks->held_count; i++)
+        put_in_bucket(locks, locks->listed[i]);
 }
 
 static Held *add(AdvisoryLocks *locks, const AdvisoryKey *key, bool shared)
 {
     Held *held = mem_alloc_zero(sizeof *held);
 
-    if (locks->held_count++ == locks->buckets_count)
+    if (locks->held_count == locks->buckets_count)
         grow(locks);
-    *held = (Held){.key = *key, .shared = shared};
+    *held = (Held){.key = *key, .shared = shared, .at = locks->held_count++};
+    ASSERT(locks->held_count == locks->owner.held_count);
+    locks->listed[held->at] = held;
     put_in_bucket(locks, held);
     return held;
 }
@@ -180,16 +178,15 @@ done:
 
 static void drop(AdvisoryLocks *locks, Held *held)
 {
-    char bytes[KEY_BYTES];
-    LockTag tag = tag_of(&held->key, bytes);
-
-    lock_release_one(locks->table, &locks->owner, &tag, mode_of(held->shared));
     Held **link = bucket_of(locks, &held->key);
+    Held *newest = locks->listed[--locks->held_count];
 
+    lock_release_unordered(locks->table, &locks->owner, held->at);
+    newest->at = held->at;
+    locks->listed[newest->at] = newest;
     while (*link != held)
         link = &(*link)->next;
     *link = held->next;
-    locks->held_count--;
     unlist_as_recent(held);
     mem_free(held);
 }
@@ -211,14 +208,11 @@ void advisory_unlock_all(AdvisoryLocks *locks)
 {
     if (locks->held_count)
         lock_release(locks->table, &locks->owner, 0);
-    for (uint32_t i = 0; i < locks->buckets_count; i++) {
-        for (Held *held = locks->buckets[i], *next; held; held = next) {
-            next = held->next;
-            mem_free(held);
-        }
-    }
+    for (uint32_t i = 0; i < locks->held_count; i++)
+        mem_free(locks->listed[i]);
+    mem_free(locks->listed);
     mem_free(locks->buckets);
-    locks->buckets = NULL;
+    locks->listed = locks->buckets = NULL;
     locks->recent = NULL;
     locks->buckets_count = locks->held_count = 0;
 }

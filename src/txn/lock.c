@@ -676,6 +676,15 @@ void lock_release_last(LockTable *table, LockOwner *owner, const LockTag *tag, u
         lock_release(table, owner, owner->held_count - 1);
 }
 
+void lock_release_unordered(LockTable *table, LockOwner *owner, uint32_t at)
+{
+    ASSERT(at < owner->held_count);
+    LockHeld held = owner->held[at];
+
+    owner->held[at] = owner->held[--owner->held_count];
+    release_held(table, owner, &held);
+}
+
 bool lock_release_one(LockTable *table, LockOwner *owner, const LockTag *tag, uint8_t mode)
 {
     uint64_t hash = tag_hash(tag);

@@ -70,6 +70,10 @@ bool lock_queues_behind(const LockEntry *entry, const LockOwner *waiter, const L
    NULL: to the end. */
 void lock_requeue_locked(LockEntry *entry, LockOwner *waiter, LockOwner *next);
 
+/* Releases the lock at this position of the owner's list, and moves its newest lock there. It is
+   for owners that do not rely on the order of their locks. */
+void lock_release_unordered(LockTable *table, LockOwner *owner, uint32_t at);
+
 #define REORDERED_MAX 16
 /* The waiters that were moved ahead to break a cycle. */
 typedef struct Reordered {
