@@ -18,6 +18,13 @@ static void advance(Cursor *cursor)
     cursor->valid = range_next(&cursor->reader, &cursor->span);
 }
 
+/* Moves on to the next span that does not end below the bound. */
+static void advance_to(Cursor *cursor, const RangeBound *bound)
+{
+    range_skip_below(&cursor->reader, bound);
+    advance(cursor);
+}
+
 static Cursor first_span(const Datum *value)
 {
     if (type_info(value->type.oid)->subtype == 0)
@@ -114,9 +121,11 @@ static bool next_common(Cursor *a, Cursor *b, RangeSpan *out)
         Cursor *ends_first = below(&b->span.upper, &a->span.upper) ? b : a;
         *out = (RangeSpan){below(&a->span.lower, &b->span.lower) ? b->span.lower : a->span.lower,
                            ends_first->span.upper};
-        advance(ends_first);
-        if (!below(&out->upper, &out->lower))
+        if (!below(&out->upper, &out->lower)) {
+            advance(ends_first);
             return true;
+        }
+        advance_to(ends_first, &out->lower);
     }
     return false;
 }
@@ -166,7 +175,7 @@ DATUM_KERNEL(func_range_minus)
 
     while (a.valid) {
         if (b.valid && below(&b.span.upper, &a.span.lower)) {
-            advance(&b);
+            advance_to(&b, &a.span.lower);
         } else if (!b.valid || below(&a.span.upper, &b.span.lower)) {
             array_push(call->scope, &spans, a.span);
             advance(&a);
@@ -189,8 +198,12 @@ DATUM_KERNEL(func_range_contains)
     Cursor whole = first_span(&arg[call->func->variant]),
            part = first_span(&arg[!call->func->variant]);
 
-    while (part.valid && whole.valid && !below(&part.span.lower, &whole.span.lower))
-        advance(below(&whole.span.upper, &part.span.upper) ? &whole : &part);
+    while (part.valid && whole.valid && !below(&part.span.lower, &whole.span.lower)) {
+        if (below(&whole.span.upper, &part.span.upper))
+            advance_to(&whole, &part.span.upper);
+        else
+            advance(&part);
+    }
     out->boolean = !part.valid;
     return OK;
 }

@@ -75,6 +75,56 @@ bool range_next(RangeReader *reader, RangeSpan *out)
     return true;
 }
 
+static const char *bound_end(const char *at)
+{
+    uint32_t length;
+
+    if (*at & BOUND_INFINITE)
+        return at + 1;
+    memcpy(&length, at + 1, sizeof length);
+    return at + 1 + sizeof length + length;
+}
+
+/* Passes up to `count` spans, but never the last one. Only the outermost bounds can be infinite, so
+   with a type of fixed width all spans between them have one size. */
+static void skip_spans(RangeReader *reader, size_t count)
+{
+    const char *at = reader->rest.ptr, *end = at + reader->rest.len;
+    PhysType phys = type_phys(sql_type(reader->bound_type));
+
+    for (; count > 0 && at < end; count--) {
+        const char *next = bound_end(bound_end(at));
+
+        if (next >= end)
+            break;
+        if (!phys_has_payload(phys) && !(*at & BOUND_INFINITE)) {
+            size_t span_bytes = (size_t)(next - at);
+            at += MIN(count, (size_t)(end - at - 1) / span_bytes) * span_bytes;
+            break;
+        }
+        at = next;
+    }
+    reader->rest = str_make(at, (size_t)(end - at));
+}
+
+/* The step doubles until it goes too far, and is halved from then on. */
+void range_skip_below(RangeReader *reader, const RangeBound *bound)
+{
+    bool is_growing = true;
+
+    for (size_t step = 1; step > 0 && reader->rest.len > 0;) {
+        RangeReader probe = *reader;
+        RangeSpan span;
+
+        skip_spans(&probe, step - 1);
+        if (range_next(&probe, &span) && range_compare_bounds(&span.upper, bound) < 0)
+            *reader = probe;
+        else
+            is_growing = false;
+        step = is_growing ? step * 2 : step / 2;
+    }
+}
+
 void range_spans(Scope *scope, Str bytes, RangeSpans *out)
 {
     RangeReader reader = range_read(bytes);
@@ -91,7 +141,9 @@ bool range_extent(Str bytes, RangeSpan *out)
 
     if (!range_next(&reader, out))
         return false;
-    while (range_next(&reader, &span))
+    if (reader.rest.len > 0)
+        skip_spans(&reader, SIZE_MAX);
+    if (range_next(&reader, &span))
         out->upper = span.upper;
     return true;
 }

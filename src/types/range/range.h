@@ -62,6 +62,8 @@ typedef struct RangeReader {
 } RangeReader;
 RangeReader range_read(Str bytes);
 bool range_next(RangeReader *reader, RangeSpan *out);
+/* Passes the spans that end below `bound`, with a logarithmic number of comparisons. */
+void range_skip_below(RangeReader *reader, const RangeBound *bound);
 /* Appends the spans of a value. */
 void range_spans(Scope *scope, Str bytes, RangeSpans *out);
 /* From the first lower bound to the last upper one; false if the value is empty. */
