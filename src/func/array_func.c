@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "func/elements.h"
 #include "func/rows.h"
+#include "types/array_splice.h"
 #include "types/blanks.h"
 #include "types/cast.h"
 #include "types/compare.h"
@@ -103,20 +104,16 @@ done:
     return st;
 }
 
-/* With room for `more` elements, so that a long array is not copied again. */
-static Status add_all(Ctx *ctx, Builder *builder, const ArrayView *view, uint32_t more)
-{
-    Status st = reserve(ctx, builder, view->count + more);
-
-    for (uint32_t k = 0; st == OK && k < view->count; k++)
-        st = add_one(ctx, builder, array_get(view, k), view->count - k);
-    return st;
-}
-
 static Status finish(FuncCall *call, const Builder *builder, StrView *out)
 {
     return array_make(call->ctx, call->scope, array_element_type(call->result_type),
                       &builder->shape, builder->elements.data, out);
+}
+
+static Status splice(FuncCall *call, const ArrayShape *shape, ArrayRuns runs, StrView *out)
+{
+    return array_splice(call->ctx, call->scope, array_element_type(call->result_type), shape, runs,
+                        out);
 }
 
 /* One element put before or behind a one-dimensional array (NULL: an empty one). */
@@ -124,22 +121,24 @@ static Status add_element(FuncCall *call, const Vector *array, const Vector *ele
                           bool before, StrView *out)
 {
     Status st = OK;
-    ArrayView view = {0};
-    Builder builder = {.scope = call->scope};
+    ArrayView view = {0}, added;
+    Datum value = element_from_vector(element, row);
+    StrView packed;
+    ArrayRun runs[2];
 
     if (!vector_is_null(array, row))
         array_view(strview_str(&vector_at(array, StrView, row)), &view);
     if (view.dimensions > 1)
         FAIL(call->ctx, E_DATA_EXCEPTION, "argument must be empty or one-dimensional array");
-    if (before)
-        array_push(call->scope, &builder.elements, element_from_vector(element, row));
-    TRY(add_all(call->ctx, &builder, &view, 1));
-    if (!before)
-        array_push(call->scope, &builder.elements, element_from_vector(element, row));
-    builder.shape.dimensions = 1;
-    builder.shape.lengths[0] = (int32_t)view.count + 1;
-    builder.shape.lower[0] = view.dimensions ? view.lower[0] : 1;
-    TRY(finish(call, &builder, out));
+    TRY(array_make_1d(call->ctx, call->scope, array_element_type(call->result_type), &value, 1,
+                      &packed));
+    array_view(strview_str(&packed), &added);
+    runs[before] = (ArrayRun){&view, 0, view.count};
+    runs[!before] = (ArrayRun){&added, 0, 1};
+    ArrayShape shape = {.dimensions = 1,
+                        .lengths = {(int32_t)view.count + 1},
+                        .lower = {view.dimensions ? view.lower[0] : 1}};
+    TRY(splice(call, &shape, (ArrayRuns){runs, 2}, out));
 done:
     return st;
 }
@@ -218,7 +217,7 @@ static Status joined_shape(Ctx *ctx, const ArrayView *a, const ArrayView *b, Arr
 
 COMBINING_KERNEL(func_array_cat, {
     ArrayView a, b;
-    Builder builder = {.scope = call->scope};
+    ArrayShape shape;
     bool no_a = vector_is_null(args[0], i);
     bool no_b = vector_is_null(args[1], i);
     if (no_a && no_b) {
@@ -237,10 +236,9 @@ COMBINING_KERNEL(func_array_cat, {
         KERNEL_RESULT(StrView) = KERNEL_ARG(StrView, 1);
         continue;
     }
-    TRY(joined_shape(call->ctx, &a, &b, &builder.shape));
-    TRY(add_all(call->ctx, &builder, &a, b.count));
-    TRY(add_all(call->ctx, &builder, &b, 0));
-    TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
+    ArrayRun runs[] = {{&a, 0, a.count}, {&b, 0, b.count}};
+    TRY(joined_shape(call->ctx, &a, &b, &shape));
+    TRY(splice(call, &shape, (ArrayRuns){runs, 2}, &KERNEL_RESULT(StrView)));
 })
 
 /* --- searching --- */
@@ -423,54 +421,58 @@ KERNEL_TRY_ROWS(func_array_fill, {
 
 KERNEL_TRY_ROWS(func_trim_array, {
     ArrayView view;
-    Builder builder = {.scope = call->scope};
     int32_t fewer = KERNEL_ARG(int32_t, 1);
     view_argument(args, 0, i, &view);
     int32_t length = view.dimensions ? view.lengths[0] : 0;
     if (fewer < 0 || fewer > length)
         FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "number of elements to trim must be between 0 and %d",
              length);
-    copy_shape(&builder.shape, &view);
+    ArrayShape shape = array_shape(&view);
     uint32_t kept = length ? view.count / (uint32_t)length * (uint32_t)(length - fewer) : 0;
-    for (uint32_t k = 0; k < kept; k++)
-        TRY(add_one(call->ctx, &builder, array_get(&view, k), kept - k));
-    builder.shape.lengths[0] = length - fewer;
+    ArrayRun run = {&view, 0, kept};
+    shape.lengths[0] = length - fewer;
     for (int d = 0; d < view.dimensions; d++)
-        builder.shape.lower[d] = 1;
+        shape.lower[d] = 1;
     if (kept == 0)
-        builder.shape = (ArrayShape){0};
-    TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
+        shape = (ArrayShape){0};
+    TRY(splice(call, &shape, (ArrayRuns){&run, 1}, &KERNEL_RESULT(StrView)));
 })
 
 /* --- parts: array[from:to] --- */
 
-/* A pair of bounds for each of the first dimensions; all of the others. */
+/* A pair of bounds for each of the first dimensions; all of the others. Each line of the slice
+   along the last dimension is one run. */
 KERNEL_TRY_ROWS(func_array_slice, {
     ArrayView view;
-    Builder builder = {.scope = call->scope};
+    ArrayShape shape = {0};
     int64_t first[ARRAY_DIMENSIONS_MAX];
     int sliced = (int)(call->args_count - 1) / 2;
+    void *memory;
     view_argument(args, 0, i, &view);
-    int64_t count = sliced <= view.dimensions;
+    int64_t count = view.dimensions > 0 && sliced <= view.dimensions;
     for (int d = 0; d < view.dimensions; d++) {
         int64_t from = d < sliced ? KERNEL_ARG(int32_t, 1 + 2 * d) : INT32_MIN;
         int64_t to = d < sliced ? KERNEL_ARG(int32_t, 2 + 2 * d) : INT32_MAX;
         int64_t end = MIN(to - view.lower[d] + 1, view.lengths[d]);
         first[d] = MAX(from - view.lower[d], 0);
-        builder.shape.lengths[d] = (int32_t)MAX(end - first[d], 0);
-        builder.shape.lower[d] = 1;
-        count *= builder.shape.lengths[d];
+        shape.lengths[d] = (int32_t)MAX(end - first[d], 0);
+        shape.lower[d] = 1;
+        count *= shape.lengths[d];
     }
-    for (int64_t k = 0; k < count; k++) {
+    shape.dimensions = count ? view.dimensions : 0;
+    uint32_t line = count ? (uint32_t)shape.lengths[view.dimensions - 1] : 1;
+    TRY(scope_alloc_data(call->ctx, call->scope, (size_t)MAX(count / line, 1) * sizeof(ArrayRun),
+                         &memory));
+    ArrayRuns runs = {.data = memory};
+    for (int64_t k = 0; k < count; k += line) {
         int64_t at = 0, stride = count;
         for (int d = 0; d < view.dimensions; d++) {
-            stride /= builder.shape.lengths[d];
-            at = at * view.lengths[d] + first[d] + k / stride % builder.shape.lengths[d];
+            stride /= shape.lengths[d];
+            at = at * view.lengths[d] + first[d] + k / stride % shape.lengths[d];
         }
-        array_push(call->scope, &builder.elements, array_get(&view, (uint32_t)at));
+        runs.data[runs.count++] = (ArrayRun){&view, (uint32_t)at, line};
     }
-    builder.shape.dimensions = count ? view.dimensions : 0;
-    TRY(finish(call, &builder, &KERNEL_RESULT(StrView)));
+    TRY(splice(call, &shape, runs, &KERNEL_RESULT(StrView)));
 })
 
 /* --- containment --- */

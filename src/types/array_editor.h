@@ -29,8 +29,8 @@ Status array_editor_set(Ctx *ctx, ArrayEditor *editor, uint32_t at, const Datum 
 Status array_editor_append(Ctx *ctx, ArrayEditor *editor, uint32_t gap, const Datum *values,
                            uint32_t count);
 
-/* For array_editor.c, from array.c: the header of the compact form, which the validity bitmap (if
- * `has_nulls`) and the elements follow. */
+/* For array_editor.c and array_splice.c, from array.c: the header of the compact form, which the
+ * validity bitmap (if `has_nulls`) and the elements follow. */
 size_t array_header_bytes(int32_t dimensions);
 uint8_t *array_put_header(uint8_t *at, const ArrayView *array, bool has_nulls);
 #define ARRAY_BYTES_MAX ((size_t)1 << 30)

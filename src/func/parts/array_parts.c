@@ -3,6 +3,7 @@
 // Assignment to an element or a slice of an array of any dimension. Both fill a box of subscripts.
 // As in PostgreSQL, only empty and one-dimensional arrays grow. See datum_kernel.h.
 #include "func/datum_kernel.h"
+#include "types/array_splice.h"
 
 /* Keeps one stray subscript from taking gigabytes. */
 #define GAP_ELEMENTS_MAX (1 << 22)
@@ -68,27 +69,46 @@ done:
     return st;
 }
 
-static bool box_contains(const Box *box, const ArrayShape *shape, int64_t element)
+static int64_t box_length(const Box *box, int dimension)
 {
-    for (int d = shape->dimensions - 1; d >= 0; d--) {
-        int64_t subscript = shape->lower[d] + element % shape->lengths[d];
-        if (subscript < box->from[d] || subscript > box->to[d])
-            return false;
-        element /= shape->lengths[d];
-    }
-    return true;
+    return box->to[dimension] - box->from[dimension] + 1;
 }
 
-static Status assign(FuncCall *call, const Datum *arg, bool slice, const DatumList *source,
+/* The position in the array of the box's element number `at`. Both count row-major from 0. */
+static int64_t box_position(const Box *box, const ArrayShape *shape, int64_t at)
+{
+    int64_t position = 0, stride = 1;
+
+    for (int d = box->dimensions - 1; d >= 0; d--) {
+        position += (box->from[d] - shape->lower[d] + at % box_length(box, d)) * stride;
+        at /= box_length(box, d);
+        stride *= shape->lengths[d];
+    }
+    return position;
+}
+
+/* Adds the positions from `from` up to `end` of the old array. Those outside it are NULLs. */
+static void add_kept(ArrayRuns *runs, const ArrayView *old, int64_t from, int64_t end)
+{
+    int64_t first = MIN(MAX(from, 0), end), last = MAX(MIN(end, old->count), first);
+
+    if (first > from)
+        runs->data[runs->count++] = (ArrayRun){.count = (uint32_t)(first - from)};
+    if (last > first)
+        runs->data[runs->count++] = (ArrayRun){old, (uint32_t)first, (uint32_t)(last - first)};
+    if (end > last)
+        runs->data[runs->count++] = (ArrayRun){.count = (uint32_t)(end - last)};
+}
+
+/* Each line of the box along the last dimension is one run of the source. */
+static Status assign(FuncCall *call, const Datum *arg, bool slice, const ArrayView *source,
                      Datum *out)
 {
     Status st = OK;
-    SqlType element = array_element_type(out->type);
     ArrayView old = {0};
     ArrayShape shape = {0};
     Box box = {0};
-    int64_t count;
-    uint32_t used = 0;
+    int64_t count, filled = 1, next = 0;
     void *memory;
 
     if (!arg[0].is_null)
@@ -98,20 +118,28 @@ static Status assign(FuncCall *call, const Datum *arg, bool slice, const DatumLi
     if (count - old.count - source->count > GAP_ELEMENTS_MAX)
         FAIL(call->ctx, E_PROGRAM_LIMIT_EXCEEDED,
              "array assignment would add more than %d NULL elements", GAP_ELEMENTS_MAX);
+    for (int d = 0; d < box.dimensions; d++)
+        filled *= box_length(&box, d);
+    if (filled > source->count)
+        FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "source array too small");
+    int64_t line = box_length(&box, box.dimensions - 1);
+    int64_t shift = old.dimensions ? (int64_t)shape.lower[0] - old.lower[0] : 0;
+
+    /* Kept elements precede each line and follow the last, and one gap of NULLs may be added. */
+    TRY(scope_alloc_data(call->ctx, call->scope,
+                         (size_t)(2 * (filled / line) + 2) * sizeof(ArrayRun), &memory));
     TRY(ctx_charge(call->ctx, (uint64_t)count * sizeof(Datum)));
-    TRY(scope_alloc_data(call->ctx, call->scope, (size_t)count * sizeof(Datum), &memory));
-    Datum *elements = memory;
-    for (int64_t k = 0; k < count; k++) {
-        int64_t was = k + shape.lower[0] - old.lower[0];
-        if (!box_contains(&box, &shape, k))
-            elements[k] =
-                was >= 0 && was < old.count ? array_get(&old, (uint32_t)was) : datum_null(element);
-        else if (used < source->count)
-            elements[k] = source->data[used++];
-        else
-            FAIL(call->ctx, E_ARRAY_SUBSCRIPT, "source array too small");
+    ArrayRuns runs = {.data = memory};
+    for (int64_t used = 0; used < filled; used += line) {
+        int64_t position = box_position(&box, &shape, used);
+
+        add_kept(&runs, &old, next + shift, position + shift);
+        runs.data[runs.count++] = (ArrayRun){source, (uint32_t)used, (uint32_t)line};
+        next = position + line;
     }
-    TRY(array_make(call->ctx, call->scope, element, &shape, elements, &out->string));
+    add_kept(&runs, &old, next + shift, count + shift);
+    TRY(array_splice(call->ctx, call->scope, array_element_type(out->type), &shape, runs,
+                     &out->string));
 done:
     return st;
 }
@@ -119,20 +147,26 @@ done:
 /* (array, value, subscript...) */
 DATUM_KERNEL(func_array_set_element)
 {
-    Datum value = arg[1];
+    Status st = OK;
+    StrView packed;
+    ArrayView source;
 
-    return assign(call, arg, false, &(DatumList){&value, 1, 1}, out);
+    TRY(array_make_1d(call->ctx, call->scope, array_element_type(out->type), &arg[1], 1, &packed));
+    array_view(strview_str(&packed), &source);
+    TRY(assign(call, arg, false, &source, out));
+done:
+    return st;
 }
 
 /* (array, values, from, to, from, to...) */
 DATUM_KERNEL(func_array_set_slice)
 {
-    DatumList source;
+    ArrayView source;
 
     if (arg[1].is_null) {
         *out = arg[0];
         return OK;
     }
-    Status st = kernel_elements(call, &arg[1], &source);
-    return st == OK ? assign(call, arg, true, &source, out) : st;
+    array_view(datum_str(&arg[1]), &source);
+    return assign(call, arg, true, &source, out);
 }
