@@ -183,5 +183,20 @@ def test_partitions_are_read_in_the_order_of_their_key(program):
         expect(client.value(query) == "200" and len(re.findall(r"on reading_\d+.* loops=1", found)) == 1, found)
 
 
+def test_indexes_serve_alternatives_networks_and_pattern_comparisons(program):
+    with database(program, """
+            CREATE TABLE host (name text, net cidr);
+            INSERT INTO host SELECT 'h' || i, '10.0.0.0'::inet + i FROM generate_series(1, 20000) i;
+            CREATE INDEX by_name ON host (name text_pattern_ops);
+            CREATE INDEX by_net ON host (net)""") as client:
+        for index, condition, count in (("by_name", "name ~ '^h12345|^h12346'", "2"),
+                                        ("by_name", "name ~ '^(h12345|h12346)'", "2"),
+                                        ("by_name", "name ~>=~ 'h1234' AND name ~<~ 'h1235'", "11"),
+                                        ("by_net", "net << '10.0.1.0/29'", "8")):
+            query = f"SELECT count(*) FROM host WHERE {condition}"
+            expect_plan(client, query, index)
+            expect(client.value(query) == count, query)
+
+
 if __name__ == "__main__":
     main()

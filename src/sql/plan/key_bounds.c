@@ -42,17 +42,18 @@ static size_t bracket_end(Str pattern, size_t at)
     return has_at(pattern, at, "]") ? at : NOT_FOUND;
 }
 
-/* The end of the group or pattern that goes on at `at`. NOT_FOUND if it may have alternatives. */
+/* The end of the alternative that goes on at `at`. NOT_FOUND if it cannot be told. */
 static size_t branch_end(Str pattern, size_t at)
 {
     for (size_t depth = 0; at < pattern.len; at++) {
         char c = pattern.ptr[at];
 
-        if (has_at(pattern, at, "\\c") || has_at(pattern, at, "(?#") || (c == '|' && depth == 0))
+        if (has_at(pattern, at, "\\c") || has_at(pattern, at, "(?#"))
             return NOT_FOUND;
-        if (c == ')' && depth-- == 0)
+        if ((c == ')' || c == '|') && depth == 0)
             return at;
         depth += c == '(';
+        depth -= c == ')';
         at = c == '[' ? bracket_end(pattern, at) : at + (c == '\\');
         if (at == NOT_FOUND)
             return NOT_FOUND;
@@ -66,12 +67,17 @@ static bool may_be_absent(Str pattern, size_t at)
     return at < pattern.len && (strchr("*?{", pattern.ptr[at]) || has_at(pattern, at, "(?#"));
 }
 
-/* Steps into a group that every match passes through. */
-static bool enter_group(Str pattern, size_t *at)
+/* The inside of the group that begins at `at`. Empty unless every match passes through it. */
+static Str required_group(Str pattern, size_t at)
 {
-    *at += has_at(pattern, *at, "(?:") ? 3 : 1;
-    size_t end = branch_end(pattern, *at);
-    return end < pattern.len && !may_be_absent(pattern, end + 1);
+    at += has_at(pattern, at, "(?:") ? 3 : 1;
+    size_t end = branch_end(pattern, at);
+
+    while (end < pattern.len && pattern.ptr[end] == '|')
+        end = branch_end(pattern, end + 1);
+    if (end >= pattern.len || may_be_absent(pattern, end + 1))
+        return STR("");
+    return str_make(pattern.ptr + at, end - at);
 }
 
 /* Empty unless a character that every match has comes next. */
@@ -89,33 +95,69 @@ static Str take_literal(Str pattern, size_t *at)
     return str_make(pattern.ptr + start, may_be_absent(pattern, end) ? 0 : end - start);
 }
 
-static Str regex_prefix(Scope *scope, Str pattern)
-{
-    if (!has_at(pattern, 0, "^") ||
-        (memchr(pattern.ptr, '|', pattern.len) && branch_end(pattern, 1) != pattern.len))
-        return STR("");
-    char *prefix = scope_alloc(scope, pattern.len);
-    size_t length = 0;
+static Str regex_prefix(Scope *scope, Str pattern, bool is_anchored, uint32_t depth);
 
-    for (size_t at = 1, groups = 0; at < pattern.len;) {
-        if (pattern.ptr[at] == '(') {
-            if (++groups > GROUPS_MAX || !enter_group(pattern, &at))
-                break;
-            continue;
-        }
-        Str literal = take_literal(pattern, &at);
-        if (literal.len == 0)
+/* The prefix of one alternative. Unless a ^ came before it, it must begin with one. */
+static Str branch_prefix(Scope *scope, Str branch, bool is_anchored, uint32_t depth)
+{
+    char *prefix = scope_alloc(scope, branch.len + 1);
+    size_t at = has_at(branch, 0, "^"), length = 0;
+
+    is_anchored |= at > 0;
+    while (at < branch.len) {
+        bool is_group = branch.ptr[at] == '(';
+        Str next = STR("");
+
+        if (is_group && depth < GROUPS_MAX)
+            next = regex_prefix(scope, required_group(branch, at), is_anchored, depth + 1);
+        else if (is_anchored)
+            next = take_literal(branch, &at);
+        memcpy(prefix + length, next.ptr, next.len);
+        length += next.len;
+        if (is_group || next.len == 0)
             break;
-        memcpy(prefix + length, literal.ptr, literal.len);
-        length += literal.len;
     }
     return str_make(prefix, length);
+}
+
+/* The whole characters with which both begin. */
+static Str common_prefix(Str a, Str b)
+{
+    size_t length = 0;
+
+    while (length < MIN(a.len, b.len) && a.ptr[length] == b.ptr[length])
+        length++;
+    while (length > 0 && length < a.len && ((uint8_t)a.ptr[length] & 0xc0) == 0x80)
+        length--;
+    return str_make(a.ptr, length);
+}
+
+/* What the prefixes of all alternatives have in common. */
+static Str regex_prefix(Scope *scope, Str pattern, bool is_anchored, uint32_t depth)
+{
+    Str common = STR("");
+
+    if (pattern.len == 0 || memchr(pattern.ptr, '|', pattern.len) == NULL)
+        return branch_prefix(scope, pattern, is_anchored, depth);
+    for (size_t at = 0; at <= pattern.len;) {
+        size_t end = branch_end(pattern, at);
+
+        if (end == NOT_FOUND || has_at(pattern, end, ")"))
+            return STR("");
+        Str own = branch_prefix(scope, str_make(pattern.ptr + at, end - at), is_anchored, depth);
+
+        common = at == 0 ? own : common_prefix(common, own);
+        if (common.len == 0)
+            break;
+        at = end + 1;
+    }
+    return common;
 }
 
 Str key_pattern_prefix(Scope *scope, PrefixKind kind, Str pattern)
 {
     if (kind != PREFIX_LIKE)
-        return kind == PREFIX_REGEX ? regex_prefix(scope, pattern) : pattern;
+        return kind == PREFIX_REGEX ? regex_prefix(scope, pattern, false, 0) : pattern;
     char *prefix = scope_alloc(scope, pattern.len + 1);
     size_t length = 0;
     for (size_t i = 0; i < pattern.len && pattern.ptr[i] != '%' && pattern.ptr[i] != '_'; i++) {

@@ -227,6 +227,43 @@ static bool bounds_part(const Match *m, const Expr *conjunct, Comparison *out)
     return false;
 }
 
+/* The comparison that ~<~ or one of its relatives makes by bytes; else COMPARE_NONE. */
+static CompareOp pattern_compare(const Expr *call)
+{
+    static const struct {
+        Oid of_text, of_bpchar;
+        CompareOp op;
+    } functions[] = {{2160, 2174, COMPARE_LT},
+                     {2161, 2175, COMPARE_LE},
+                     {2163, 2177, COMPARE_GE},
+                     {2164, 2178, COMPARE_GT}};
+
+    for (size_t i = 0; call->kind == EXPR_FUNC && i < ARRAY_COUNT(functions); i++) {
+        Oid oid = call->func.info->oid;
+
+        if (oid == functions[i].of_text || oid == functions[i].of_bpchar)
+            return functions[i].op;
+    }
+    return COMPARE_NONE;
+}
+
+/* Such a comparison bounds a part that is ordered by bytes. */
+static bool bounds_bytes(const Match *m, const Expr *conjunct, Comparison *out)
+{
+    CompareOp op = pattern_compare(conjunct);
+
+    if (op == COMPARE_NONE || key_part_locale(m->s, m->key, m->part).len)
+        return false;
+    for (int side = 0; side < 2; side++) {
+        if (!is_part(m, conjunct->args[side]))
+            continue;
+        *out = (Comparison){conjunct->args[side], side ? compare_commute(op) : op,
+                            conjunct->args[!side], false};
+        return true;
+    }
+    return false;
+}
+
 // --- matchers: each takes one conjunct into the bounds, or returns false ---
 
 static bool match_equal(Match *m, const Expr *conjunct)
@@ -286,7 +323,8 @@ static bool match_end(Match *m, const Expr *conjunct)
     KeyBounds *bounds = &m->path->bounds;
     Comparison c;
 
-    if (!bounds_part(m, conjunct, &c) || c.null_safe || !bounds_may_use(m->s, c.value))
+    if (!(bounds_part(m, conjunct, &c) || bounds_bytes(m, conjunct, &c)) || c.null_safe ||
+        !bounds_may_use(m->s, c.value))
         return false;
     bool low = c.op != COMPARE_LT && c.op != COMPARE_LE,
          high = c.op != COMPARE_GT && c.op != COMPARE_GE;
@@ -359,14 +397,21 @@ static bool match_subnet(Match *m, const Expr *call)
     KeyBounds *bounds = &m->path->bounds;
     Optimiser *o = m->s->o;
 
-    if ((known != KNOWN_SUBNET && known != KNOWN_SUPERNET) || m->type.oid != OID_INET)
+    if ((known != KNOWN_SUBNET && known != KNOWN_SUPERNET) ||
+        (m->type.oid != OID_INET && m->type.oid != OID_CIDR))
         return false;
+    const Expr *subject = call->args[known == KNOWN_SUPERNET];
+    if (subject->kind == EXPR_CAST && subject->args[0]->type.oid == OID_CIDR &&
+        m->type.oid == OID_CIDR)
+        subject = subject->args[0];
     Expr *network = call->args[known == KNOWN_SUBNET];
-    if (!is_part(m, call->args[known == KNOWN_SUPERNET]) || !bounds_may_use(m->s, network))
+    if (!is_part(m, subject) || !bounds_may_use(m->s, network))
         return false;
     Expr *all_bits = expr_const(o->scope, &(Datum){.type = sql_type(OID_INT4), .int32 = -1});
     bounds->low = cast_to(o, call_of(o, NETWORK, network, NULL), m->type);
     bounds->high = call_of(o, SET_MASKLEN, call_of(o, BROADCAST, network, NULL), all_bits);
+    if (m->type.oid == OID_CIDR)
+        bounds->high = cast_to(o, bounds->high, m->type);
     bounds->low_inclusive = bounds->high_inclusive = bounds->is_rounded = true;
     return true;
 }
