@@ -198,5 +198,27 @@ def test_indexes_serve_alternatives_networks_and_pattern_comparisons(program):
             expect(client.value(query) == count, query)
 
 
+def test_an_unused_join_to_partitions_is_removed(program):
+    with database(program, READINGS + """;
+            CREATE TABLE split (id int, side int) PARTITION BY LIST (side);
+            CREATE TABLE split_0 PARTITION OF split (UNIQUE (id)) FOR VALUES IN (0);
+            CREATE TABLE split_1 PARTITION OF split (UNIQUE (id)) DEFAULT;
+            INSERT INTO split VALUES (1, 0), (1, 1);
+            CREATE TABLE parent (id int PRIMARY KEY);
+            CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent);
+            INSERT INTO parent VALUES (1);
+            INSERT INTO child VALUES (1)""") as client:
+        for joined, is_removed, count in (
+                ("reading ON sensor = n AND at = n", True, "5"),
+                ("split ON id = n AND side = n", True, "5"),
+                ("reading ON sensor = n", False, "1000"),
+                ("split ON id = n", False, "6"),
+                ("parent ON id = n", False, "6"),
+                ("(TABLE split UNION ALL TABLE split) twice ON id = n AND side = n", False, "6")):
+            query = f"SELECT count(*) FROM few LEFT JOIN {joined}"
+            expect(client.value(query) == count, query)
+            expect(bool(re.search("reading|split|parent", plan(client, query))) != is_removed, query)
+
+
 if __name__ == "__main__":
     main()

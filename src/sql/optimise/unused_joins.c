@@ -6,6 +6,7 @@
 #include "sql/optimise/unused_joins.h"
 
 #include "sql/plan/effects.h"
+#include "sql/plan/partition.h"
 #include "sql/plan/row_order.h"
 
 typedef struct Walk {
@@ -41,12 +42,65 @@ static bool keeps_apart(Oid inner, Oid outer)
     return inner == outer || are_integers || are_texts;
 }
 
-/* Whether a unique index of the table has only these columns. Unlike a key, it may allow NULLs. */
-static bool has_unique_index(const Plan *plan, const IdSet *columns)
+static bool has_position(const Plan *scan, uint32_t position, const IdSet *columns)
+{
+    for (uint32_t i = 0; i + scan->scan.with_key < scan->columns_count; i++) {
+        if (scan->scan.column_at[i] == position && idset_has(columns, scan->columns[i].id))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the values of these columns determine the partition, at every level above the leaf. */
+static bool has_partition_keys(const Plan *scan, const IdSet *columns)
+{
+    for (const ScanPartition *level = scan->scan.partition; level; level = level->above) {
+        if (level->surveyed)
+            return false;
+        for (uint32_t i = 0; i < level->key->columns_count; i++) {
+            const Expr *key = level->keys[i];
+            if (key->kind != EXPR_PARAM || !has_position(scan, key->param.at, columns))
+                return false;
+        }
+    }
+    return scan->scan.partition != NULL;
+}
+
+/* The columns of an input that a projection or a union passes on as one of `columns`. */
+static IdSet input_columns(Scope *scope, const Plan *plan, const Plan *input, const IdSet *columns)
+{
+    IdSet found = {0};
+
+    for (uint32_t i = 0; i < plan->columns_count; i++) {
+        if (!idset_has(columns, plan->columns[i].id))
+            continue;
+        if (plan->kind == PLAN_SETOP)
+            idset_add(scope, &found, input->columns[i].id);
+        else if (plan->project.exprs.data[i]->kind == EXPR_COLUMN)
+            idset_add(scope, &found, plan->project.exprs.data[i]->column.id);
+    }
+    return found;
+}
+
+/* Whether a unique index of the table has only these columns. Unlike a key, it may allow NULLs. Of
+   a partitioned table, each partition needs one, and equal values must lie in one partition. */
+static bool has_unique_index(Scope *scope, const Plan *plan, const IdSet *columns, bool is_arm)
 {
     while (plan->kind == PLAN_FILTER || (plan->kind == PLAN_LIMIT && plan->limit.is_barrier))
         plan = plan->children[0];
-    return plan->kind == PLAN_SCAN && scan_is_unique_unless_null(plan, columns);
+    if (plan->kind == PLAN_SCAN)
+        return scan_is_unique_unless_null(plan, columns) &&
+               (!is_arm || has_partition_keys(plan, columns));
+    bool is_union = plan->kind == PLAN_SETOP && plan->setop.of_partitions;
+
+    if (!is_union && (plan->kind != PLAN_PROJECT || plan->children[0] == NULL))
+        return false;
+    for (int i = 0; i < (is_union ? 2 : 1); i++) {
+        IdSet below = input_columns(scope, plan, plan->children[i], columns);
+        if (!has_unique_index(scope, plan->children[i], &below, is_arm || is_union))
+            return false;
+    }
+    return true;
 }
 
 static bool is_unused(const Walk *walk, const Plan *plan)
@@ -68,7 +122,8 @@ static bool is_unused(const Walk *walk, const Plan *plan)
         if (condition->kind != EXPR_DISTINCT)
             idset_add(o->scope, &equal, inner->column.id);
     }
-    return (plan_is_unique(o, right, &matched) || has_unique_index(right, &equal)) &&
+    return (plan_is_unique(o, right, &matched) ||
+            has_unique_index(o->scope, right, &equal, false)) &&
            !node_is_volatile(plan) && !plan_is_volatile(right);
 }
 
