@@ -447,19 +447,50 @@ done:
     return st;
 }
 
-/* The text is parsed again, into memory of the statement's own: the same text gives the same tree,
-   where this statement's place is known. */
+/* The statement's position in its text. Only a query string can hold others before it. */
+static uint32_t position_in_text(const Session *session, const Run *run)
+{
+    const Request *request = &session->request;
+
+    return request->kind == REQUEST_QUERY && run->text.ptr == request->text.ptr ? request->at : 0;
+}
+
+/* Parses the running statement again, into `scope`. In a script, blanks stand in for the statements
+   before it, so that the locations in its tree stay those in the whole text. */
+static Status parse_again(Session *session, const Run *run, Scope *scope, const AstStatement **out)
+{
+    Status st = OK;
+    const Request *request = &session->request;
+    Scope *scratch = scope_open(run->scope, "statement text");
+    Str text = run->text;
+    AstList statements;
+
+    if (position_in_text(session, run) > 0) {
+        const AstStatement *own = (const AstStatement *)request->statements.items[request->at];
+        size_t end = (size_t)own->start + own->length;
+
+        ASSERT(end <= text.len);
+        char *copy = memset(scope_alloc(scratch, end), ' ', own->start);
+        memcpy(copy + own->start, text.ptr + own->start, own->length);
+        text = str_make(copy, end);
+    }
+    TRY(sql_parse(&session->ctx, scope, text, &statements));
+    ASSERT(statements.count > 0);
+    *out = (const AstStatement *)statements.items[0];
+done:
+    scope_close(scratch);
+    return st;
+}
+
 Status session_prepare_inner(Session *session, const Run *run, Str name, const SqlType *params,
                              uint32_t params_count, Prepared **out)
 {
     Status st = OK;
-    AstList statements;
+    const AstStatement *statement = NULL;
     Prepared *prepared = session_prepared_new(session, name, run->text);
 
-    TRY(sql_parse(&session->ctx, prepared->scope, prepared->text, &statements));
-    uint32_t at = session->request.kind == REQUEST_QUERY ? session->request.at : 0;
-    const AstStatement *statement = (const AstStatement *)statements.items[at];
-    ASSERT(at < statements.count && statement->body->kind == run->ast->kind);
+    TRY(parse_again(session, run, prepared->scope, &statement));
+    ASSERT(statement->body->kind == run->ast->kind);
     AstStatement *inner = ast_new(prepared->scope, AST_STATEMENT, AstStatement, -1);
     *inner = *statement;
     inner->body = inner_statement(statement->body);
@@ -471,7 +502,7 @@ Status session_prepare_inner(Session *session, const Run *run, Str name, const S
     for (uint32_t i = 0; i < params_count; i++)
         prepared->params[i] = params[i];
     prepared->from_sql = true;
-    prepared->twin.position = at;
+    prepared->twin.position = position_in_text(session, run);
     TRY(plan_prepared(session, prepared));
     *out = prepared;
     return OK;

@@ -220,5 +220,17 @@ def test_an_unused_join_to_partitions_is_removed(program):
             expect(bool(re.search("reading|split|parent", plan(client, query))) != is_removed, query)
 
 
+def test_a_script_prepares_each_statement_from_its_own_text(program):
+    with Server(program) as server, Client(server) as client:
+        client.rows("BEGIN; " + "; ".join(f"/* é; */ PREPARE p{i} (int) AS SELECT $1 + {i}; "
+                                          f"DECLARE c{i} CURSOR FOR SELECT {i} -- end\n" for i in range(300)))
+        for i in 0, 150, 299:
+            expect(client.value(f"EXECUTE p{i} (1)") == str(i + 1), f"statement {i}")
+            expect(client.value(f"FETCH c{i}") == str(i), f"cursor {i}")
+        script = "SELECT 'é'; PREPARE wrong AS SELECT missing; SELECT 1"
+        error = next(m for m in client.run(script) if m.kind == "E").fields()
+        expect(error["P"] == str(script.index("missing") + 1), error)
+
+
 if __name__ == "__main__":
     main()
