@@ -183,5 +183,54 @@ def test_partitions_are_read_in_the_order_of_their_key(program):
         expect(client.value(query) == "200" and len(re.findall(r"on reading_\d+.* loops=1", found)) == 1, found)
 
 
+def test_indexes_serve_alternatives_networks_and_pattern_comparisons(program):
+    with database(program, """
+            CREATE TABLE host (name text, net cidr);
+            INSERT INTO host SELECT 'h' || i, '10.0.0.0'::inet + i FROM generate_series(1, 20000) i;
+            CREATE INDEX by_name ON host (name text_pattern_ops);
+            CREATE INDEX by_net ON host (net)""") as client:
+        for index, condition, count in (("by_name", "name ~ '^h12345|^h12346'", "2"),
+                                        ("by_name", "name ~ '^(h12345|h12346)'", "2"),
+                                        ("by_name", "name ~>=~ 'h1234' AND name ~<~ 'h1235'", "11"),
+                                        ("by_net", "net << '10.0.1.0/29'", "8")):
+            query = f"SELECT count(*) FROM host WHERE {condition}"
+            expect_plan(client, query, index)
+            expect(client.value(query) == count, query)
+
+
+def test_an_unused_join_to_partitions_is_removed(program):
+    with database(program, READINGS + """;
+            CREATE TABLE split (id int, side int) PARTITION BY LIST (side);
+            CREATE TABLE split_0 PARTITION OF split (UNIQUE (id)) FOR VALUES IN (0);
+            CREATE TABLE split_1 PARTITION OF split (UNIQUE (id)) DEFAULT;
+            INSERT INTO split VALUES (1, 0), (1, 1);
+            CREATE TABLE parent (id int PRIMARY KEY);
+            CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent);
+            INSERT INTO parent VALUES (1);
+            INSERT INTO child VALUES (1)""") as client:
+        for joined, is_removed, count in (
+                ("reading ON sensor = n AND at = n", True, "5"),
+                ("split ON id = n AND side = n", True, "5"),
+                ("reading ON sensor = n", False, "1000"),
+                ("split ON id = n", False, "6"),
+                ("parent ON id = n", False, "6"),
+                ("(TABLE split UNION ALL TABLE split) twice ON id = n AND side = n", False, "6")):
+            query = f"SELECT count(*) FROM few LEFT JOIN {joined}"
+            expect(client.value(query) == count, query)
+            expect(bool(re.search("reading|split|parent", plan(client, query))) != is_removed, query)
+
+
+def test_a_script_prepares_each_statement_from_its_own_text(program):
+    with Server(program) as server, Client(server) as client:
+        client.rows("BEGIN; " + "; ".join(f"/* é; */ PREPARE p{i} (int) AS SELECT $1 + {i}; "
+                                          f"DECLARE c{i} CURSOR FOR SELECT {i} -- end\n" for i in range(300)))
+        for i in 0, 150, 299:
+            expect(client.value(f"EXECUTE p{i} (1)") == str(i + 1), f"statement {i}")
+            expect(client.value(f"FETCH c{i}") == str(i), f"cursor {i}")
+        script = "SELECT 'é'; PREPARE wrong AS SELECT missing; SELECT 1"
+        error = next(m for m in client.run(script) if m.kind == "E").fields()
+        expect(error["P"] == str(script.index("missing") + 1), error)
+
+
 if __name__ == "__main__":
     main()
