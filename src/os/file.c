@@ -292,13 +292,19 @@ Status files_read_all(Ctx *ctx, Scope *scope, Files *files, const char *path, St
     File *file = NULL;
     uint64_t size;
     void *bytes;
+    const bool *outer_wait = file_wait.is_committed;
 
+    /* Even an event loop waits for a small local file, such as a time zone. Its callers take any
+       failure to mean that the file is missing. */
+    if (files == files_os())
+        file_wait.is_committed = NULL;
     TRY(file_open(ctx, files, path, FILE_READ, &file));
     TRY(file_size(ctx, file, &size));
     TRY(scope_alloc_data(ctx, scope, size, &bytes));
     TRY(file_read(ctx, file, bytes, size, 0));
     *out = str_make(bytes, size);
 done:
+    file_wait.is_committed = outer_wait;
     file_close(file);
     return st;
 }

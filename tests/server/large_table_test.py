@@ -281,6 +281,13 @@ def test_reads_from_disk_leave_the_event_loop(program):
                "an update was lost or repeated")
 
 
+def test_a_time_zone_is_read_from_disk_on_the_event_loop(program):
+    with Server(program, before=(sys.executable, Path(__file__).with_name("refuse_nowait.py"))) as server, \
+            Client(server) as client:
+        rows = client.rows("SELECT timestamptz '2024-07-01 12:00+00' AT TIME ZONE 'Asia/Kathmandu'")
+        expect(rows == [["2024-07-01 17:45:00"]], rows)
+
+
 def test_spilled_joins_leave_descriptors_for_the_log(program):
     with Server(program, "--log-segment-size", "1MB", files_max=1024) as server, Client(server) as greedy:
         greedy.rows("CREATE TABLE t AS SELECT md5(i::text) AS word FROM generate_series(1, 20000) i;"

@@ -96,9 +96,8 @@ static void add_batch(Fixture *f, Scope *scope, int32_t first)
 {
     Vector columns[COLUMNS];
     const Vector *keys[] = {&columns[TEXT], &columns[NUMBER]};
-    StrBuf key;
+    StrBuf key = {0};
 
-    strbuf_init_in(&key, scope);
     for (uint32_t i = 0; i < COLUMNS; i++)
         vector_init_flat(&columns[i], scope, types[i], BATCH_ROWS_MAX);
     for (uint32_t row = 0; row < BATCH_ROWS_MAX; row++) {
@@ -115,6 +114,7 @@ static void add_batch(Fixture *f, Scope *scope, int32_t first)
         }
         f->rows[position] = (Row){str_copy(f->scope, strbuf_str(&key)), position};
     }
+    strbuf_free(&key);
     assert_int_equal(
         sorter_add(&f->ctx, f->sorter, &(Batch){BATCH_ROWS_MAX, COLUMNS, columns}, keys), OK);
 }

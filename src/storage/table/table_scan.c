@@ -133,6 +133,8 @@ static void init_set(Scope *scope, ColumnSet *set, const ScanSpec *spec, uint32_
 /* Wide rows come in smaller batches, so that a scan's memory follows the memory limit. */
 static void fit_memory(TableScan *scan, const StorageView *view)
 {
+    if (view->storage == NULL)
+        return;
     size_t group_bytes = view->storage->ros.group_bytes_max, row_bytes = 1;
 
     for (ColumnSet *set = scan->sets; set < scan->sets + ARRAY_COUNT(scan->sets); set++) {
