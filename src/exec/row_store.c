@@ -5,6 +5,8 @@
 // so that a store of one row costs little.
 #include "exec/row_store.h"
 
+#include "types/vector_gather.h"
+
 void row_store_init(RowStore *store, Scope *scope, const SqlType *types, uint32_t columns_count)
 {
     *store = (RowStore){.scope = scope, .types = types, .columns_count = columns_count};
@@ -39,45 +41,11 @@ done:
     return st;
 }
 
-typedef struct Bytes16 {
-    uint64_t words[2];
-} Bytes16;
-typedef struct Bytes32 {
-    uint64_t words[4];
-} Bytes32;
-
 /* Rows [first, first + rows) of `v`, going to rows from `at` of the last batch. */
 typedef struct Span {
     const Vector *v;
     uint32_t first, rows, at;
 } Span;
-
-#define GATHER(T)                                                     \
-    do {                                                              \
-        T *to = (T *)out->values + span->at;                          \
-        const T *from = span->v->values;                              \
-        for (uint32_t row = 0; row < span->rows; row++)               \
-            to[row] = from[vector_index(span->v, span->first + row)]; \
-    } while (0)
-
-static void append_values(Vector *out, const Span *span)
-{
-    size_t width = phys_size[out->phys];
-
-    if (span->v->form == VECTOR_FLAT) {
-        memcpy((char *)out->values + span->at * width,
-               (const char *)span->v->values + span->first * width, span->rows * width);
-        return;
-    }
-    switch (width) {
-    case 1: GATHER(uint8_t); break;
-    case 2: GATHER(uint16_t); break;
-    case 4: GATHER(uint32_t); break;
-    case 8: GATHER(uint64_t); break;
-    case 16: GATHER(Bytes16); break;
-    default: GATHER(Bytes32); break;
-    }
-}
 
 static Status append_validity(Ctx *ctx, RowStore *store, Vector *out, const Span *span)
 {
@@ -113,7 +81,7 @@ static Status append_range(Ctx *ctx, RowStore *store, const Batch *in, uint32_t 
         Span span = {.v = &in->columns[i], .first = first, .rows = rows, .at = at};
         Vector *out = &to->columns[i];
         ASSERT(span.v->phys == out->phys);
-        append_values(out, &span);
+        vector_gather(span.v, first, rows, (char *)out->values + (size_t)at * phys_size[out->phys]);
         TRY(append_validity(ctx, store, out, &span));
         TRY(vector_own(ctx, store->scope, out, at, rows));
     }

@@ -4,6 +4,7 @@
 // type, so one loop a size serves them all.
 #include "types/vector.h"
 #include "base/scratch.h"
+#include "types/vector_gather.h"
 
 void vector_init_flat(Vector *out, Scope *scope, SqlType type, uint32_t rows)
 {
@@ -126,23 +127,26 @@ typedef struct Bytes32 {
     uint64_t words[4];
 } Bytes32;
 
-#define GATHER(T)                                     \
-    do {                                              \
-        T *to = out;                                  \
-        const T *from = v->values;                    \
-        if (v->form == VECTOR_CONST) {                \
-            for (uint32_t row = 0; row < rows; row++) \
-                to[row] = from[0];                    \
-        } else {                                      \
-            for (uint32_t row = 0; row < rows; row++) \
-                to[row] = from[v->indexes[row]];      \
-        }                                             \
+#define GATHER(T)                                         \
+    do {                                                  \
+        T *restrict to = out;                             \
+        const T *from = v->values;                        \
+        if (v->form == VECTOR_CONST) {                    \
+            for (size_t row = 0; row < rows; row++)       \
+                to[row] = from[0];                        \
+        } else {                                          \
+            const uint32_t *indexes = v->indexes + first; \
+            for (size_t row = 0; row < rows; row++)       \
+                to[row] = from[indexes[row]];             \
+        }                                                 \
     } while (0)
 
-static void gather(const Vector *v, uint32_t rows, void *out)
+void vector_gather(const Vector *v, uint32_t first, uint32_t rows, void *out)
 {
+    size_t size = phys_size[v->phys];
+
     if (v->form == VECTOR_FLAT) {
-        memcpy(out, v->values, (size_t)rows * phys_size[v->phys]);
+        memcpy(out, (const char *)v->values + first * size, rows * size);
         return;
     }
     switch (phys_size[v->phys]) {
@@ -217,7 +221,7 @@ Status vector_copy_flat(Ctx *ctx, Scope *scope, const Vector *v, uint32_t rows, 
 
     *out = (Vector){.type = v->type, .phys = v->phys, .form = VECTOR_FLAT};
     TRY(scope_alloc_data(ctx, scope, (size_t)rows * phys_size[v->phys], &out->values));
-    gather(v, rows, out->values);
+    vector_gather(v, 0, rows, out->values);
     if (v->validity) {
         TRY(scope_alloc_data(ctx, scope, bitmap_words(rows) * sizeof(uint64_t), &validity));
         out->validity = validity;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the distinct values of a column chunk by hashing, and gives up as soon as they take more
-// than PARQUET_DICTIONARY_BYTES: then the column has too many to gain from codes. Called by the
-// writer.
+// Finds the distinct values of a column chunk, and gives up as soon as they take more than
+// PARQUET_DICTIONARY_BYTES: then the column has too many to gain from codes. Integers in a narrow
+// range index a table, and other values are hashed. Called by the writer.
 #include "storage/parquet/bits.h"
 #include "storage/parquet/writer_int.h"
 
@@ -38,17 +38,34 @@ static ALWAYS_INLINE uint64_t hash_value(Physical physical, const Leaf *leaf, co
     }
 }
 
-static ALWAYS_INLINE bool same_value(Physical physical, const Leaf *leaf, const void *a,
-                                     const void *b)
+static ALWAYS_INLINE bool is_number(Physical physical)
 {
-    switch (physical) {
-    case PHYSICAL_BYTES: return strview_equal(a, b);
-    case PHYSICAL_INT32:
-    case PHYSICAL_FLOAT: return load_u32(a) == load_u32(b);
-    case PHYSICAL_INT64:
-    case PHYSICAL_DOUBLE: return load_u64(a) == load_u64(b);
-    default: return memcmp(a, b, leaf->width) == 0;
-    }
+    return physical == PHYSICAL_INT32 || physical == PHYSICAL_INT64;
+}
+
+static ALWAYS_INLINE uint64_t load_number(Physical physical, const void *value)
+{
+    return physical == PHYSICAL_INT32 ? load_u32(value) : load_u64(value);
+}
+
+static ALWAYS_INLINE bool has_value(const DictionaryBuilder *dictionary, uint32_t code,
+                                    Physical physical, const Leaf *leaf, const void *value)
+{
+    if (is_number(physical))
+        return dictionary->numbers[code] == load_number(physical, value);
+    if (physical == PHYSICAL_BYTES)
+        return strview_equal(dictionary->values[code], value);
+    return memcmp(dictionary->values[code], value, leaf->width) == 0;
+}
+
+/* Numbers are copied, because they would miss the processor's cache among the pages. */
+static inline uint32_t add_number(DictionaryBuilder *dictionary, uint64_t number)
+{
+    uint32_t code = dictionary->count++;
+
+    dictionary->numbers[code] = number;
+    dictionary->values[code] = &dictionary->numbers[code];
+    return code;
 }
 
 /* False if the dictionary is full. */
@@ -59,7 +76,7 @@ static ALWAYS_INLINE bool find_code(DictionaryBuilder *dictionary, Physical phys
 
     for (; dictionary->slots[slot]; slot = (slot + 1) & dictionary->mask) {
         *code = dictionary->slots[slot] - 1;
-        if (same_value(physical, leaf, dictionary->values[*code], value))
+        if (has_value(dictionary, *code, physical, leaf, value))
             return true;
     }
     uint64_t bytes = leaf->width;
@@ -68,8 +85,12 @@ static ALWAYS_INLINE bool find_code(DictionaryBuilder *dictionary, Physical phys
     if (dictionary->bytes + bytes > PARQUET_DICTIONARY_BYTES)
         return false;
     dictionary->bytes += (uint32_t)bytes;
-    *code = dictionary->count++;
-    dictionary->values[*code] = value;
+    if (is_number(physical)) {
+        *code = add_number(dictionary, load_number(physical, value));
+    } else {
+        *code = dictionary->count++;
+        dictionary->values[*code] = value;
+    }
     dictionary->slots[slot] = *code + 1;
     return true;
 }
@@ -83,6 +104,7 @@ static void clear(ColumnEncoder *encoder, uint32_t values)
     if (dictionary->slots == NULL) {
         dictionary->slots = scope_new_array(encoder->scope, uint32_t, SLOTS_MAX);
         dictionary->values = scope_new_array(encoder->scope, const void *, VALUES_MAX);
+        dictionary->numbers = scope_new_array(encoder->scope, uint64_t, VALUES_MAX);
     }
     while (slots < SLOTS_MAX && slots / 2 < values)
         slots *= 2;
@@ -121,9 +143,77 @@ static ALWAYS_INLINE bool find_codes(ColumnEncoder *encoder, const ColumnBuffer 
     return true;
 }
 
+/* The least integer of the column, if all others are less than `span_max` above it. */
+static bool find_narrow_range(const Leaf *leaf, const ColumnBuffer *column, uint64_t span_max,
+                              uint64_t *least, uint32_t *span)
+{
+    int64_t min = INT64_MAX, max = INT64_MIN;
+
+    for (uint32_t i = 0; i < column->pages.count; i++) {
+        const PageValues *page = &column->pages.data[i];
+        Extent extent = extent_of(leaf, page->values, page->count);
+
+        if (page->count == 0)
+            continue;
+        if (!extent.has_bounds)
+            return false;
+        min = MIN(min,
+                  leaf->width == 4 ? (int32_t)load_u32(extent.min) : (int64_t)load_u64(extent.min));
+        max = MAX(max,
+                  leaf->width == 4 ? (int32_t)load_u32(extent.max) : (int64_t)load_u64(extent.max));
+        if ((uint64_t)max - (uint64_t)min >= span_max)
+            return false;
+    }
+    *least = (uint64_t)min;
+    *span = (uint32_t)(max - min) + 1;
+    return true;
+}
+
+/* Each integer of the range has its own slot, so no branch depends on a value. False if the
+   dictionary is full. */
+static ALWAYS_INLINE bool index_codes(ColumnEncoder *encoder, const ColumnBuffer *column,
+                                      Physical physical, uint64_t least, uint32_t span,
+                                      uint32_t *codes)
+{
+    DictionaryBuilder *dictionary = &encoder->dictionary;
+    uint32_t *slots = dictionary->slots, *to = codes;
+    size_t width = physical == PHYSICAL_INT32 ? 4 : 8;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < column->pages.count; i++) {
+        const char *values = column->pages.data[i].values;
+
+        for (size_t at = 0, end = column->pages.data[i].count; at < end; at++)
+            *to++ = (uint32_t)(load_number(physical, values + at * width) - least);
+    }
+    for (const uint32_t *at = codes; at < to; at++)
+        slots[*at] = 1;
+    for (uint32_t slot = 0; slot < span; slot++)
+        count += slots[slot];
+    if (count * width > PARQUET_DICTIONARY_BYTES)
+        return false;
+    dictionary->bytes = (uint32_t)(count * width);
+    for (uint32_t slot = 0; slot < span; slot++) {
+        if (slots[slot])
+            slots[slot] = add_number(dictionary, least + slot);
+    }
+    for (uint32_t *at = codes; count < span && at < to; at++)
+        *at = slots[*at];
+    return true;
+}
+
 static bool find_all_codes(ColumnEncoder *encoder, const ColumnBuffer *column, uint32_t *to)
 {
+    const Leaf *leaf = encoder->leaf;
+    uint64_t least;
+    uint32_t span;
+
     clear(encoder, column->count);
+    if (is_number(leaf->physical) &&
+        find_narrow_range(leaf, column, encoder->dictionary.mask + 1, &least, &span)) {
+        return leaf->width == 4 ? index_codes(encoder, column, PHYSICAL_INT32, least, span, to)
+                                : index_codes(encoder, column, PHYSICAL_INT64, least, span, to);
+    }
     switch (encoder->leaf->physical) {
     case PHYSICAL_BYTES: return find_codes(encoder, column, PHYSICAL_BYTES, to);
     case PHYSICAL_INT32:

@@ -8,6 +8,7 @@
 #include "base/crc32.h"
 #include "storage/parquet/convert.h"
 #include "types/array.h"
+#include "types/vector_gather.h"
 
 #define FLUSH_BYTES      ((size_t)1 << 20)
 #define UNBUFFERED_BYTES ((size_t)128 << 10) /* copying so many costs more than a system call */
@@ -375,16 +376,19 @@ done:
     return st;
 }
 
-/* Rows [first, first + rows) of a flat vector without NULLs, which need no picking. */
+/* Rows [first, first + rows) of a vector without NULLs. The vector is flat, or the file has its
+   values in the same form. */
 static Status take_run(Ctx *ctx, ParquetWriter *writer, uint32_t column, const Vector *v,
                        uint32_t first, uint32_t rows, PageValues *page)
 {
     Status st = OK;
     const Leaf *leaf = &writer->leaves[column];
-    const char *from = (const char *)v->values + (size_t)first * phys_size[v->phys];
     char *to = (char *)page->values + (size_t)page->count * leaf_value_bytes(leaf);
 
-    if (!values_to_file(leaf, from, rows, writer->options.lossless, to))
+    if (v->form != VECTOR_FLAT)
+        vector_gather(v, first, rows, to);
+    else if (!values_to_file(leaf, (const char *)v->values + (size_t)first * phys_size[v->phys],
+                             rows, writer->options.lossless, to))
         return refuse_value(ctx, writer, column);
     if (leaf_has_views(leaf))
         TRY(copy_strings(ctx, writer, (StrView *)to, rows));
@@ -411,7 +415,9 @@ static Status take_rows(Ctx *ctx, ParquetWriter *writer, const Batch *batch, uin
             TRY(take_arrays(ctx, writer, column, v, first, rows, page));
             continue;
         }
-        if (v->form == VECTOR_FLAT && !v->validity && writer->leaves[column].form != FORM_TEXT) {
+        const Leaf *leaf = &writer->leaves[column];
+        bool is_run = v->form == VECTOR_FLAT ? leaf->form != FORM_TEXT : leaf->form == FORM_SAME;
+        if (is_run && !v->validity) {
             TRY(take_run(ctx, writer, column, v, first, rows, page));
             continue;
         }

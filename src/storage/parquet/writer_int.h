@@ -92,6 +92,7 @@ typedef struct DictionaryBuilder {
     uint32_t *slots;     /* code + 1; 0: free */
     uint32_t mask;       /* slots in use - 1 */
     const void **values; /* by code */
+    uint64_t *numbers;   /* by code: what `values` points to, if a value has 4 or 8 bytes */
     uint32_t count;
     uint32_t bytes; /* plain */
 } DictionaryBuilder;
