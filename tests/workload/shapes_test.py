@@ -66,6 +66,8 @@ SCANS_MAX = 20
 
 # The table that each must not read whole, and the most rows that it may read of it.
 SPARED = [
+    ("SELECT t FROM few JOIN big ON big.id = few.k WHERE few.id = 7", "big", 1),
+    ("SELECT t FROM big JOIN few ON big.id = few.k WHERE few.id IN (7, 500, 900)", "big", 3),
     ("SELECT few.k FROM few LEFT JOIN big ON big.id = few.k", "big", 0),
     ("SELECT count(*) FROM big LEFT JOIN account ON mail = t", "account", 0),
     ("SELECT count(*) FROM few LEFT JOIN big a ON a.id = few.k LEFT JOIN big b ON b.id = a.parent",

@@ -432,8 +432,7 @@ static bool is_cheap_filter(const JoinGraph *g, const JoinNode *side, const Join
            side->cost + build_cost(side->rows) <= other->cost * NEGLIGIBLE_SHARE;
 }
 
-/* Returns true if no other method should be considered. */
-static bool offer_hash_joins(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
+static void offer_hash_joins(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
                              double inputs_cost, JoinNode *out)
 {
     const BlockRel *rel = &g->b->rels[__builtin_ctzll(right->set)];
@@ -453,14 +452,14 @@ static bool offer_hash_joins(const JoinGraph *g, const JoinNode *left, const Joi
         offer(out, left, right, JOIN_HASH, true,
               both + hash_cost(g, left->rows, right, right_matched) + collecting_penalty(g, left) +
                   mirroring_penalty(g, left, right));
-    return must_build_left || must_build_right;
 }
 
 void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *out)
 {
     JoinType op = right->operand ? g->b->rels[__builtin_ctzll(right->set)].op : JOIN_INNER;
     double both = left->cost + right->cost;
-    bool is_settled = false;
+    bool is_hashable = graph_has_equality(g, left, right);
+    bool is_inner_hash = is_hashable && op == JOIN_INNER;
     bool is_symmetric = !right->operand && !left->operand && op == JOIN_INNER;
 
     if (paths_are_forced(g->b->o))
@@ -469,8 +468,8 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     out->cost = INFINITY;
     out->left = NULL;
     out->set = left->set | right->set;
-    if (graph_has_equality(g, left, right)) {
-        is_settled = offer_hash_joins(g, left, right, both, out);
+    if (is_hashable) {
+        offer_hash_joins(g, left, right, both, out);
     } else {
         both += left->rows * right->rows * COST_NESTED_PAIR;
         offer(out, left, right, JOIN_NESTED_LOOP, false,
@@ -479,9 +478,11 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
             offer(out, right, left, JOIN_NESTED_LOOP, false,
                   both + left->rows * COST_BUILD_ROW + collecting_penalty(g, left));
     }
-    if (!is_settled && !(right->set & g->paced))
+    /* A cheap filter is never looked up, but its rows may look up those of the other side. */
+    if (!(right->set & g->paced) && !(is_inner_hash && is_cheap_filter(g, right, left)))
         lookup_offer(g, left, right, out);
-    if (!is_settled && is_symmetric && !(left->set & g->paced))
+    if (is_symmetric && !(left->set & g->paced) &&
+        !(is_inner_hash && is_cheap_filter(g, left, right)))
         lookup_offer(g, right, left, out);
     if (op == JOIN_SEMI)
         lookup_offer_reversed(g, left, right, out);
