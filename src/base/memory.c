@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define THREAD_CACHED_BYTES 1024
+
 static _Atomic(FatalHook) fatal_hook;
 
 void base_set_fatal_hook(FatalHook hook)
@@ -35,7 +37,14 @@ void *mem_alloc(size_t bytes)
 
 void *mem_alloc_zero(size_t bytes)
 {
-    void *ptr = calloc(1, bytes ? bytes : 1);
+    /* glibc's calloc does not use the thread's cache. The barrier keeps gcc from calling it. */
+    if (bytes <= THREAD_CACHED_BYTES) {
+        void *small = mem_alloc(bytes);
+
+        __asm__("" : "+r"(small));
+        return memset(small, 0, bytes);
+    }
+    void *ptr = calloc(1, bytes);
     ASSERT(ptr != NULL && "out of memory");
     return ptr;
 }

@@ -31,6 +31,13 @@ static Status values_begin(Worker *worker, Source *source UNUSED, uint32_t morse
     return OK;
 }
 
+/* Whether the expression is a parameter whose value needs no cast. */
+static bool is_bound_param(const ExecEnv *env, const Expr *expr)
+{
+    return expr->kind == EXPR_PARAM && expr->param.at < env->params_count &&
+           type_equal(env->params[expr->param.at].type, expr->type);
+}
+
 static Status one_value(Worker *worker, const Expr *expr, Vector *to, uint32_t row, uint32_t rows)
 {
     Status st = OK;
@@ -39,6 +46,8 @@ static Status one_value(Worker *worker, const Expr *expr, Vector *to, uint32_t r
 
     if (expr->kind == EXPR_CONST) {
         datum = expr->constant;
+    } else if (is_bound_param(worker->query->env, expr)) {
+        datum = worker->query->env->params[expr->param.at];
     } else {
         TRY(eval_compile(worker, expr, NULL, &eval));
         TRY(eval_datum(worker, eval, &datum));

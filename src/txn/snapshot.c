@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "os/thread.h"
+#include "storage/write/recycle.h"
 
 #define CHUNK_SLOTS 64
 #define CACHE_LINE  64
@@ -16,6 +17,7 @@ struct SnapshotSlot {
     SnapshotSlot *next_free;                       /* guarded by the registry's mutex */
     _Atomic uint64_t listed_id;                    /* 0: free, or not listed */
     _Atomic Timestamp commit_ts;                   /* TIMESTAMP_MAX until it commits */
+    WriteSet *spare;                               /* empty, for the next owner; may be NULL */
 };
 
 /* Transactions end in another order than they commit. */
@@ -58,6 +60,8 @@ void snapshot_registry_free(SnapshotRegistry *registry)
     ASSERT(registry->taken_count == 0);
     for (SlotChunk *chunk = atomic_load(&registry->chunks), *next; chunk; chunk = next) {
         next = chunk->next;
+        for (uint32_t i = 0; i < CHUNK_SLOTS; i++)
+            writeset_free(chunk->slots[i].spare);
         mem_free(chunk);
     }
     mutex_free(&registry->mutex);
@@ -74,6 +78,7 @@ static void add_chunk_locked(SnapshotRegistry *registry)
         atomic_init(&chunk->slots[i].read_ts, TIMESTAMP_MAX);
         atomic_init(&chunk->slots[i].listed_id, 0);
         atomic_init(&chunk->slots[i].commit_ts, TIMESTAMP_MAX);
+        chunk->slots[i].spare = NULL;
         chunk->slots[i].next_free = registry->free_slots;
         registry->free_slots = &chunk->slots[i];
     }
@@ -93,6 +98,22 @@ SnapshotSlot *snapshot_slot_take(SnapshotRegistry *registry, bool is_listed, uin
     snapshot_list_as(slot, is_listed ? *id : 0); /* TXN-11 */
     mutex_unlock(&registry->mutex);
     return slot;
+}
+
+WriteSet *snapshot_slot_take_writes(SnapshotSlot *slot)
+{
+    WriteSet *set = slot->spare;
+
+    slot->spare = NULL;
+    return set ? set : writeset_new();
+}
+
+void snapshot_slot_give_writes(SnapshotSlot *slot, WriteSet *set)
+{
+    if (set && !slot->spare && writeset_recycle(set))
+        slot->spare = set;
+    else
+        writeset_free(set);
 }
 
 static void remember_end_locked(SnapshotRegistry *registry, uint64_t id, Timestamp commit_ts,

@@ -23,6 +23,10 @@ void snapshot_registry_free(SnapshotRegistry *registry);
 SnapshotSlot *snapshot_slot_take(SnapshotRegistry *registry, bool is_listed, uint64_t *id);
 /* The end of a listed transaction is remembered if it is known, or if a commit has been noted. */
 void snapshot_slot_give(SnapshotRegistry *registry, SnapshotSlot *slot, WriterStatus end);
+/* A slot passes an empty write set on to its next owner. Giving frees the set otherwise; it may be
+   NULL. The owner's thread. */
+WriteSet *snapshot_slot_take_writes(SnapshotSlot *slot);
+void snapshot_slot_give_writes(SnapshotSlot *slot, WriteSet *set);
 
 /* The node begins to commit: ids go on from at least `first_id`, and the commits up to
    `installed_ts` are another process's. */

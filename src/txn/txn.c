@@ -581,7 +581,7 @@ void txn_open_writes(Txn *txn)
 {
     if (txn->writes)
         return;
-    txn->writes = writeset_new();
+    txn->writes = snapshot_slot_take_writes(txn->slot);
     writeset_use_pool(txn->writes, storage_pool(txn->manager->storage));
     txn->snapshot.own = txn->writes;
     txn->statement_mark = writeset_mark(txn->writes);

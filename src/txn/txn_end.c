@@ -63,9 +63,8 @@ static void finish(Txn *txn, WriterStatus end)
     bulk_free(txn);
     lock_release(manager->locks, &txn->owner, 0);
     lock_owner_free(&txn->owner);
+    snapshot_slot_give_writes(txn->slot, txn->writes);
     snapshot_slot_give(manager->snapshots, txn->slot, txn->shows_id ? end : WRITER_UNKNOWN);
-    if (txn->writes)
-        writeset_free(txn->writes);
     condition_free(&txn->blocking.cond);
     mutex_free(&txn->blocking.mutex);
     key_gaps_free(txn->gaps);

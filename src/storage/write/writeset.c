@@ -10,8 +10,10 @@
 #include "storage/overflow/overflow.h"
 #include "storage/write/appenders.h"
 #include "storage/write/load.h"
+#include "storage/write/recycle.h"
 
 #define FIRST_BLOCK_BYTES  ((size_t)4096)
+#define RECYCLED_RUNS_MAX  64
 #define RUN_WRITES_MAX     1024
 /* Undoing fewer writes one by one takes some milliseconds, and lets the trees reuse their nodes. */
 #define REBUILD_WRITES_MIN 65536
@@ -67,6 +69,16 @@ void writeset_clear(WriteSet *set)
     set->keys_count = 0;
     set->live_bytes = 0;
     set->encoded_bytes = 0;
+}
+
+bool writeset_recycle(WriteSet *set)
+{
+    if (set->runs_cap > RECYCLED_RUNS_MAX || set->append || set->rows.starved || set->nodes.starved)
+        return false;
+    writeset_clear(set);
+    set->next_number = 1;
+    set->rollbacks_count = 0;
+    return true;
 }
 
 void writeset_use_pool(WriteSet *set, MemoryPool *pool)
