@@ -6,6 +6,7 @@
 
 import contextlib
 import functools
+import itertools
 import json
 import os
 import pathlib
@@ -78,9 +79,34 @@ def test_answers_are_those_of_unsharded_tables(server):
             expect_equal((text, client.rows(text), small.rows(text)), (text, wanted, wanted))
             found[text] = sum(bool(node.get("Bytes Exchanged")) for node in exchanges(client, text))
         expect_equal(found.items() - QUERIES.items(), set())
-        for one in (whole, client):  # its own writes are not on the data nodes' snapshots
-            one.rows("BEGIN; UPDATE b SET x = x - 1 WHERE k < 1100")
-        expect_equal(client.rows(JOIN), whole.rows(JOIN))
+
+
+WRITES = """
+    UPDATE b SET x = x - 1 WHERE k < 1500; DELETE FROM a WHERE k % 9 = 0;
+    INSERT INTO a (k, x, s) SELECT g, g % 70, 'new' FROM generate_series(7000, 7400) g;
+    UPDATE a SET s = (SELECT string_agg(md5(g::text), '') FROM generate_series(1, 3000) g) WHERE k IN (1, 2);
+    SAVEPOINT s; DELETE FROM b WHERE k > 2000; ROLLBACK TO s;
+    UPDATE a SET x = (SELECT count(*) FROM b WHERE x % 2 = 0) WHERE f > 1400"""
+
+
+def test_fragments_see_the_writes_of_their_transaction(server):
+    """On every node, so that the leader and the followers coordinate."""
+    load(server)
+    for node, level in zip(server.cluster.nodes, itertools.cycle(("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"))):
+        with connect(server, "-c search_path=whole") as whole, connect(server) as other, \
+                wire.Client(node, options="-c dbaspot.fragment_rows=10") as client:
+            before = other.rows(JOIN)
+            for one in (whole, client):
+                one.rows(f"BEGIN ISOLATION LEVEL {level}")
+                for statement in WRITES.split(";"):
+                    one.rows(statement)
+            for text in (*QUERIES, "SELECT max(length(s)), max(md5(s)) FROM a WHERE k % 7 < 3"):
+                expect_equal((text, client.rows(text)), (text, whole.rows(text)))
+            found = exchanges(client, "SELECT count(*), sum(x) FROM a")
+            expect(found[0]["Nodes"] and found[0]["Bytes Received"] < 2000, found)
+            expect_equal(other.rows(JOIN), before)
+            for one in (whole, client):
+                one.rows("ROLLBACK")
 
 
 def test_rows_bypass_the_coordinator(server):

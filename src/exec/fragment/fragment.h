@@ -15,8 +15,9 @@ Status batch_decode(Ctx *ctx, Scope *scope, ByteReader *reader, Batch *out);
 
 /* The common shards of a fragment's relations. */
 typedef struct FragmentShards {
-    uint32_t count;    /* 0: the fragment must run on the coordinator */
-    bool can_exchange; /* the data nodes reach each other */
+    uint32_t count;        /* 0: the fragment must run on the coordinator */
+    bool can_exchange;     /* the data nodes reach each other */
+    uint64_t writes_count; /* about as many as the transaction has made to the relations */
     uint32_t *end_slots, *sets;
     RelationId *pieces; /* by shard, then by relation */
 } FragmentShards;
@@ -27,8 +28,10 @@ typedef struct FragmentTask {
     StrBuf pieces; /* their ids, by shard, then by relation */
     StrBuf request;
     bool wants_device;
-    bool exchanges; /* it fills an outbox or reads one */
-    uint32_t node;  /* set by `start`, as is the rest */
+    bool exchanges;    /* it fills an outbox or reads one */
+    bool reads_writes; /* the transaction has written to its relations, in any set */
+    uint32_t node;     /* set by `start`, as is the rest */
+    uint64_t lent_id;  /* of the set's copy of those writes; 0: none */
     void *call;
     bool has_output; /* from its start, not yet fetched */
 } FragmentTask;

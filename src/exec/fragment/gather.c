@@ -2,8 +2,9 @@
 //
 // The gather on the coordinator. When its turn comes it computes the fragment's constants and
 // inputs, starts it in every set, and reads each set's output as a morsel. It runs the fragment
-// itself, on fetched rows, if its tables are not colocated at the snapshot or were written by the
-// transaction, if an input is too large, or if a constant fails that might never be needed.
+// itself, on fetched rows, if its tables are not colocated at the snapshot, if it reads far less
+// than the transaction has written to them, if an input is too large, or if a constant fails that
+// might never be needed.
 //
 // An input from other shards is a gather too, which runs first and to its end. It leaves its rows
 // in outboxes on the data nodes, so only their addresses pass through the coordinator.
@@ -15,6 +16,11 @@
 #include "sql/plan/counters.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/sharded/shard_key.h"
+
+/* A set copies about so many of the transaction's writes in the time that fetching a row takes. */
+#define COPIES_OF_FETCH 10
+/* The rows that a scan below a LIMIT is taken to read at most. */
+#define LIMITED_ROWS    100.0
 
 typedef struct Gather {
     Source source;
@@ -31,6 +37,7 @@ typedef struct Gather {
     FragmentTask *tasks;
     uint32_t tasks_count;
     bool exchanges;
+    bool may_end_early;
 } Gather;
 
 typedef struct GatherState {
@@ -165,8 +172,33 @@ static void merge_shards(FragmentShards *shards)
         shards->pieces[count++] = shards->pieces[i];
     }
     shards->count = count;
+    shards->writes_count = 0;
     for (uint32_t i = 0; i < count; i++)
         shards->end_slots[i] = (i + 1) * SHARD_SLOTS / count;
+}
+
+/* Estimates do not know the transaction's own rows, which a full scan reads too. */
+static double rows_to_fetch(const Gather *self, const Plan *plan, bool may_end_early)
+{
+    if (plan == NULL || plan->kind == PLAN_EXCHANGE)
+        return 0;
+    if (plan->kind == PLAN_SCAN) {
+        bool is_full = plan->scan.method == SCAN_FULL;
+        double rows = plan->scan.rows_read + (is_full ? (double)self->shards.writes_count : 0);
+
+        return may_end_early ? MIN(rows, LIMITED_ROWS) : rows;
+    }
+    may_end_early |= plan->kind == PLAN_LIMIT;
+    may_end_early &= plan->kind != PLAN_AGGREGATE && plan->kind != PLAN_SORT;
+    return rows_to_fetch(self, plan->children[0], may_end_early) +
+           rows_to_fetch(self, plan->children[1], may_end_early);
+}
+
+/* Each start of a fragment copies all writes to its tables. */
+static bool copies_too_much(const Gather *self)
+{
+    return (double)self->shards.writes_count >
+           COPIES_OF_FETCH * rows_to_fetch(self, self->plan->children[0], self->may_end_early);
 }
 
 static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at, bool *is_done);
@@ -184,6 +216,8 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
         goto done;
     if (parts->scans.count == 0)
         merge_shards(&self->shards);
+    if (copies_too_much(self))
+        goto done;
     st = prune(query, self);
     if (st == OK && self->end_shard == self->first_shard + 1)
         TRY(self->ops->steer(query->ctx, query->env->snapshot, self->shards.sets[self->first_shard],
@@ -263,7 +297,8 @@ static Status start(Query *query, Scope *scope, Gather *self)
     self->tasks = scope_new_array(scope, FragmentTask, self->shards.count);
     for (uint32_t i = 0; i < self->shards.count; i++)
         self->tasks[i] = (FragmentTask){.wants_device = query->env->gpu != GPU_OFF,
-                                        .exchanges = self->exchanges};
+                                        .exchanges = self->exchanges,
+                                        .reads_writes = self->shards.writes_count > 0};
     for (uint32_t shard = self->first_shard; shard < self->end_shard; shard++)
         add_shard(scope, self, shard);
     for (uint32_t i = 0; observer && i < self->parts.relations.count; i++)
@@ -411,6 +446,7 @@ Status build_exchange(Query *query, const Plan *plan, Stage *to)
         return build_plan(query, plan->children[0], to);
     Gather *self = gather_new(query, plan, query->counted);
     self->to = to;
+    self->may_end_early = query->below_limit;
     query_add_step(query, gather_run, self);
     return OK;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Carries query fragments to the sets. Each has a connection of its own, apart from the
-// transaction's branches, so it cannot see the transaction's writes.
+// transaction's branches, so a branch lends it a copy of the transaction's writes.
 #include "exec/fragment/fragment.h"
 #include "shard/coord/remote_txn.h"
 
@@ -40,10 +40,11 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
         goto done;
     for (uint32_t i = 0; i < count; i++) {
         TRY(maps_at_snapshot(ctx, self, snapshot, relations[i], &map));
-        if (maps_entry(self, relations[i])->is_written || !add_map(scope, map, i, count, out)) {
+        if (!add_map(scope, map, i, count, out)) {
             out->count = 0;
             goto done;
         }
+        out->writes_count += maps_entry(self, relations[i])->writes_count;
     }
     out->can_exchange = !self->coordinator->service->has_cut_link;
 
@@ -96,7 +97,9 @@ static void choose_replicas(RemoteTxn *self, FragmentTask *tasks, uint32_t count
     load_place(&loads, shard_home_view(coordinator->service).self, places, count);
     for (uint32_t i = 0; i < count; i++)
         ((SetCall *)tasks[i].call)->replica =
-            places[i].node == coordinator->leaders[tasks[i].set] ? 0 : places[i].node;
+            places[i].node == coordinator->leaders[tasks[i].set] || tasks[i].lent_id
+                ? 0
+                : places[i].node;
 }
 
 static void send_task(FragmentTask *task, SetHeader header)
@@ -106,6 +109,7 @@ static void send_task(FragmentTask *task, SetHeader header)
     bytes_put_u64(body, program_digest);
     bytes_put_str(body, strbuf_str(&task->pieces));
     bytes_put_u8(body, task->has_output);
+    bytes_put_u64(body, task->lent_id);
     strbuf_append_str(body, strbuf_str(&task->request));
     set_call_send(task->call);
 }
@@ -143,6 +147,40 @@ static Status send_tasks(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, Fr
     return ctx->error.status;
 }
 
+static bool has_writes(const RemoteTxn *self, const FragmentTask *task)
+{
+    const RemoteBranch *branch = self->branches[task->set];
+
+    return task->reads_writes && branch && branch->first_write;
+}
+
+/* Sets the tasks' `lent_id`. The statement's timestamp is fixed afterwards, if any was lent. */
+static Status lend_writes(Ctx *ctx, RemoteTxn *self, const Snapshot *snapshot, FragmentTask *tasks,
+                          uint32_t count)
+{
+    Status st = OK;
+
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
+        if (!has_writes(self, task))
+            continue;
+        StrBuf *body =
+            remote_request(self, task->set, CALL_LEND_WRITES, snapshot->cluster_ts, NULL);
+        bytes_put_u64(body, remote_own_mark(snapshot));
+        strbuf_append_str(body, strbuf_str(&task->pieces));
+    }
+    TRY(remote_exchange(ctx, self));
+    TRY(read_time_accept(ctx, self));
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
+        if (!has_writes(self, task))
+            continue;
+        task->lent_id = bytes_take_u64(remote_reply(self, task->set));
+        TRY(call_check(ctx, remote_reply(self, task->set)));
+    }
+    TRY(remote_check_drawn(ctx, self));
+done:
+    return st;
+}
+
 static Status start(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
                     uint32_t count)
 {
@@ -151,8 +189,12 @@ static Status start(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTa
 
     TRY(remote_enter(ctx, self));
     txn_offer_route(self->txn, false);
+    if (tasks->reads_writes)
+        TRY(remote_settle_batch(ctx, self));
     TRY(read_time_prepare(ctx, self, count == 1 ? READ_ONE_SET : READ_UNCHECKED,
                           snapshot->cluster_ts));
+    if (tasks->reads_writes)
+        TRY(lend_writes(ctx, self, snapshot, tasks, count));
     for (FragmentTask *task = tasks; task < tasks + count; task++) {
         task->call = set_call_new(scope, self->coordinator, task->set);
         /* A start that is refused is repeated, which cannot help one that has lost an outbox. */

@@ -30,7 +30,7 @@ typedef struct MergedScan {
     ShardCursor *cursors, **heap;
 } MergedScan;
 
-static WriteMark own_mark_of(const Snapshot *snapshot)
+WriteMark remote_own_mark(const Snapshot *snapshot)
 {
     return !snapshot->own       ? TXN_BEGINNING.writes
            : snapshot->own_mark ? snapshot->own_mark
@@ -53,7 +53,7 @@ static Status get_round(Ctx *ctx, const RemoteRead *request, const Shard **shard
         StrBuf *out =
             remote_request(self, shards[i]->set, CALL_GET, request->snapshot->cluster_ts, &is_new);
         if (is_new) {
-            bytes_put_u64(out, own_mark_of(request->snapshot));
+            bytes_put_u64(out, remote_own_mark(request->snapshot));
             bytes_put_u8(out, rows != NULL);
         }
         bytes_put_u32(out, shards[i]->piece);
@@ -264,7 +264,7 @@ RemoteScan *remote_scan_of(const RemoteRead *request, const Shard *shards, uint3
         .scan.next = scan_next,
         .remote = snapshot_remote(request->snapshot),
         .read_ts = request->snapshot->cluster_ts,
-        .own_mark = own_mark_of(request->snapshot),
+        .own_mark = remote_own_mark(request->snapshot),
         .range = {str_copy(scope, range.low),
                   range.has_high ? str_copy(scope, range.high) : STR(""), range.has_high},
         .descending = request->descending,

@@ -29,7 +29,7 @@ typedef struct MapEntry {
     const ShardMap *seen, *locked; /* at the snapshot, and the newest; NULL: not known */
     Timestamp seen_ts;
     uint64_t locked_releases;
-    bool is_written;
+    uint64_t writes_count; /* undone ones too; 1 stands for those before a move to this node */
 } MapEntry;
 
 /* Of a transaction that a follower coordinates. */
@@ -154,7 +154,9 @@ Status remote_flush(Ctx *ctx, RemoteTxn *self, bool discards, bool *is_clean);
 Status remote_check_writes(Ctx *ctx, RemoteTxn *self, Timestamp ts);
 void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks);
 
-/* remote_read.c. The last two read the given shards, whatever the request's relation. */
+/* remote_read.c: the mark from which on the snapshot does not see the transaction's writes. */
+WriteMark remote_own_mark(const Snapshot *snapshot);
+/* The last two read the given shards, whatever the request's relation. */
 Status remote_get(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
 Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
 Status remote_start_scans(Ctx *ctx, const RemoteRead *request, const KeyRange *ranges,

@@ -214,7 +214,7 @@ static Status route(Ctx *ctx, RemoteTxn *self, const RowOp *op, const Shard **ou
     if (seen != newest && !is_blind && op->kind != ROW_OP_REFERENCE &&
         shard_map_at_key(self->scratch, seen, op->key)->piece != (*out)->piece)
         TRY(maps_moved(ctx, self));
-    maps_entry(self, op->relation)->is_written |= op->kind <= ROW_OP_DELETE;
+    maps_entry(self, op->relation)->writes_count += op->kind <= ROW_OP_DELETE;
 done:
     return st;
 }

@@ -19,7 +19,7 @@ Timestamp transfer_depart(RemoteTxn *self, StrBuf *out)
     claim_encode(&state, &self->delegated.claim);
     bytes_put_u8(&state, self->has_lost_branch);
     for (uint32_t at = 0; u64map_next(self->maps, &at, &relation, &entry);) {
-        if (((const MapEntry *)entry)->is_written)
+        if (((const MapEntry *)entry)->writes_count)
             bytes_put_u32(&state, (RelationId)relation);
     }
     bytes_put_u32(&state, 0);
@@ -81,7 +81,7 @@ Status transfer_adopt(Ctx *ctx, RemoteTxn *self, bool has_snapshot)
                     proxies_take_locks_locked(grantor, &claim, txn_lock_owner(self->txn));
     mutex_unlock(&grantor->mutex);
     for (RelationId relation; is_whole && (relation = bytes_take_u32(&state)) != 0;)
-        maps_entry(self, relation)->is_written = true;
+        maps_entry(self, relation)->writes_count = 1;
     while (is_whole && state.rest.len && !state.bad)
         is_whole = adopt_branch(ctx, self, &claim, &state);
     self->has_lost_branch = !is_whole || state.bad;

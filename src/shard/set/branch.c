@@ -3,6 +3,7 @@
 // A branch: the part of a distributed transaction in one set, an ordinary Txn with its writes and
 // locks. It ends with its connection or with the leader's term, and is never reopened. A call that
 // only reads leaves nothing behind.
+#include "shard/set/lent_writes.h"
 #include "shard/set/participant.h"
 #include "storage/export/cursor.h"
 #include "storage/overflow/overflow.h"
@@ -32,6 +33,7 @@ void branch_reset(Branch *branch)
     branch->log = NULL;
     branch->log_records = 0;
     fragment_run_end(branch);
+    lent_writes_drop(branch);
     if (branch->txn)
         txn_abort(branch->txn);
     branch->txn = NULL;

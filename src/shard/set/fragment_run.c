@@ -3,6 +3,7 @@
 // A query fragment at a set's leader. It runs on a thread of its own and the node's worker pool,
 // and pauses while its output waits to be fetched. It ends with its branch, and so does its outbox.
 #include "exec/fragment/fragment.h"
+#include "shard/set/lent_writes.h"
 #include "shard/set/outboxes.h"
 #include "shard/set/participant.h"
 #include "txn/hidden.h"
@@ -96,8 +97,14 @@ void fragment_run_end(Branch *branch)
     scope_close(run->scope);
 }
 
-static FragmentRun *run_new(const Participant *participant, const Snapshot *snapshot, Str pieces,
-                            Str request)
+static void free_writes(void *writes)
+{
+    writeset_free(writes);
+}
+
+/* Takes over the transaction's writes, which may be NULL. */
+static FragmentRun *run_new(const Participant *participant, const Snapshot *pinned,
+                            WriteSet *writes, Str pieces, Str request)
 {
     Node *node = participant->node;
     Scope *scope = scope_open(NULL, "fragment");
@@ -105,6 +112,10 @@ static FragmentRun *run_new(const Participant *participant, const Snapshot *snap
 
     scope_set_pool(scope, memory);
     FragmentRun *run = scope_new(scope, FragmentRun);
+    Snapshot *snapshot = scope_new(scope, Snapshot);
+    *snapshot = *pinned;
+    snapshot->own = writes;
+    scope_defer(scope, free_writes, writes);
     run->service = participant->service;
     run->is_wanted = true;
     run->scope = scope;
@@ -182,6 +193,8 @@ Status fragment_serve_start(Ctx *ctx, Served *call)
     uint64_t digest = bytes_take_u64(&call->body);
     Str pieces = bytes_take_str(&call->body);
     bool awaits_output = bytes_take_u8(&call->body);
+    uint64_t lent_id = bytes_take_u64(&call->body);
+    WriteSet *writes = NULL;
     const Snapshot *snapshot;
 
     call->body.bad |= call->branch->txn != NULL;
@@ -195,8 +208,12 @@ Status fragment_serve_start(Ctx *ctx, Served *call)
     TRY(hidden_check(ctx, snapshot, UINT64_MAX));
     if (!admit(call))
         return storage_leader_changed(ctx);
+    if (lent_id && lent_writes_take(ctx, call->participant, lent_id, &writes) != OK) {
+        call->participant->leader->fragments--;
+        return ctx->error.status;
+    }
     FragmentRun *run = call->branch->fragment =
-        run_new(call->participant, snapshot, pieces, call->body.rest);
+        run_new(call->participant, snapshot, writes, pieces, call->body.rest);
     call->service->fragments_count++;
     TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
     if (awaits_output)

@@ -94,9 +94,11 @@ struct Branch {
     Txn *txn;
     _Atomic uint64_t number; /* 0 until its first operation */
     StrBuf savepoints;       /* TxnSavepoint, by mark */
-    Mutex mutex;             /* with the two below, for lock waits */
+    Mutex mutex;             /* guards the four below; the first two are for lock waits */
     Condition granted;
     bool is_granted;
+    WriteSet *lent_writes; /* see lent_writes.c; may be NULL */
+    uint64_t lent_id;
     struct Watch *watch;
     struct FragmentRun *fragment;
     Scope *backup_scope;
@@ -185,6 +187,8 @@ Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapsho
 void reads_choose_timestamp(Served *call);
 /* Checks the request, and puts the timestamp into the reply. */
 Status reads_open_piece(Ctx *ctx, Served *call, RelationId piece, const Snapshot **out);
+/* The same for a call that reads only the branch's writes before the mark. */
+Status reads_open_own(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out);
 
 /* watch.c */
 void watch_note_locked(Participant *self, const WriteSet *set);

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "storage/overflow/overflow.h"
 #include "storage/write/appenders.h"
+#include "storage/write/copy.h"
 #include "storage/write/load.h"
 #include "storage/write/recycle.h"
 
@@ -297,6 +298,30 @@ void delta_iter_open_writes(DeltaIter *iter, const WriteSet *set, RelationId rel
     const DeltaRelation *found = delta_map_get(&set->map, relation);
 
     delta_tree_iter_open(iter, found ? &found->tree : NULL, range, descending);
+}
+
+Status writeset_copy_relation(Ctx *ctx, WriteSet *to, const WriteSet *from, RelationId relation,
+                              WriteMark mark)
+{
+    Status st = OK;
+    DeltaIter iter;
+
+    ASSERT(!writeset_has_load(from, relation));
+    delta_iter_open_writes(&iter, from, relation, (KeyRange){0}, false);
+    while (delta_iter_next(&iter)) {
+        for (uint32_t i = 0; i < iter.count; i++) {
+            const DeltaVersion *version = delta_version_at(iter.block[i], mark - 1);
+
+            if (version == NULL)
+                continue;
+            Str key = delta_version_key(version);
+            TRY(delta_version_is_tombstone(version)
+                    ? writeset_delete(ctx, to, relation, key, 0)
+                    : writeset_put(ctx, to, relation, key, delta_version_row(version), 0));
+        }
+    }
+done:
+    return st;
 }
 
 /* --- savepoints ----------------------------------------------------------------------------- */
