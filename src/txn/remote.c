@@ -307,7 +307,8 @@ Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg)
     return st;
 }
 
-Status txn_try_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_done)
+static Status try_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool keeps,
+                        bool *is_done)
 {
     (void)txn_take_mark(txn); /* a rollback to the beginning would end the statement's reads too */
     TxnSavepoint start = txn_savepoint(txn);
@@ -317,10 +318,20 @@ Status txn_try_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, b
     txn->remote.mark = start.writes;
     Status st = run_queued(ctx, txn, work, arg, is_done);
     txn->remote.batch = BATCH_NONE;
-    if (*is_done)
+    if (*is_done && (keeps || st != OK))
         return st;
     error_clear(ctx);
     txn_undo_remote(txn, start.writes, true);
     txn_undo_writes(txn, start);
     return OK;
+}
+
+Status txn_try_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_done)
+{
+    return try_batch(ctx, txn, work, arg, true, is_done);
+}
+
+Status txn_probe_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_done)
+{
+    return try_batch(ctx, txn, work, arg, false, is_done);
 }

@@ -140,9 +140,12 @@ bool txn_wants_batch(const Txn *txn, RelationId relation);
 /* Runs `work` with its inserts, updates, deletes and references queued, each assumed to succeed. If
    one does not, its writes are undone and it runs again, row by row. */
 Status txn_run_batched(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg);
-/* The same for inserts, but if a key is taken or locked, all writes are undone, their locks are
-   released and *is_done is false. As it never waits, the order of its locks causes no deadlock. */
+/* The same for inserts, claims and SKIP LOCKED locks. But if a key is taken, locked or changed, all
+   writes are undone, the locks are released and *is_done is false. As it never waits, the order of
+   its locks causes no deadlock. */
 Status txn_try_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_done);
+/* The same, but it is undone in any case. *is_done tells whether it would have succeeded. */
+Status txn_probe_batch(Ctx *ctx, Txn *txn, Status (*work)(void *arg), void *arg, bool *is_done);
 
 // --- for the shard layer ------------------------------------------------------------------------
 

@@ -8,7 +8,7 @@ A call for each row gives the same results, so no comparison notices it. docs/sh
 
 import re
 
-from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, wire
+from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
 ROWS = 3000
 CALLS_MAX = ROWS // 6  # with one for each row, two thirds of them would go to other nodes
@@ -44,6 +44,7 @@ SERIES = f"generate_series(1, {ROWS}) g"
 KEYS = "'{" + ",".join(str(k) for k in range(2, 2 * ROWS + 1, 2)) + "}'"  # adjacent ones would be one range
 UNIQUES = "'{" + ",".join(str(-k) for k in range(0, 2 * ROWS, 2)) + "}'"  # no row has 0
 PERIODS = "SELECT g, int4range(g, g + 1) FROM generate_series(1, 800) g"  # each has dozens of ranges to check
+TOTALS = "SELECT count(*), sum(k), sum(u::bigint * k), sum(v::bigint * k) FROM plain"
 # Fetching through indexes is what a plan does whose estimate is too low.
 WAYS = {"planned": "RESET ALL", "fetched": "SET dbaspot.fragment_rows = -1; SET dbaspot.fast_paths = force"}
 STATEMENTS = {
@@ -70,6 +71,19 @@ STATEMENTS = {
     "insert children": f"INSERT INTO child SELECT -g, g FROM {SERIES}",
     "insert children of a unique key": f"INSERT INTO by_u SELECT -g, -g FROM {SERIES}",
     "insert without conflicts": f"INSERT INTO plain SELECT -g FROM {SERIES} ON CONFLICT DO NOTHING",
+    "insert with conflicts": f"INSERT INTO plain SELECT 2 * g, g FROM {SERIES} ON CONFLICT DO NOTHING RETURNING *; {TOTALS}",
+    "upsert": f"INSERT INTO plain SELECT g * 7 % {2 * ROWS + 1}, g FROM {SERIES} ON CONFLICT (k) DO UPDATE "
+              f"SET v = plain.u + excluded.u WHERE plain.k % 3 > 0 RETURNING *; {TOTALS}",
+    "upsert by a unique key": "ALTER TABLE plain ADD UNIQUE (u); "
+                              f"INSERT INTO plain SELECT -g, nullif(-2 * g, -8) FROM {SERIES} ON CONFLICT (u) DO UPDATE "
+                              f"SET k = excluded.k, v = plain.k RETURNING *; {TOTALS}",
+    "upsert into partitions": f"INSERT INTO parted SELECT g / 2 + g % 5 / 4, g FROM generate_series({ROWS // 2}, {ROWS * 3 // 2}) g "
+                              "ON CONFLICT (a, b) DO UPDATE SET a = -parted.a RETURNING *",
+    "lock": "SELECT k FROM plain ORDER BY k FOR UPDATE",
+    "lock after a write": "UPDATE plain SET v = 1 WHERE k = 5; SELECT k, v FROM plain ORDER BY k FOR SHARE NOWAIT",
+    "lock a join": "SELECT k, id FROM plain LEFT JOIN by_u USING (u) JOIN watched USING (k) ORDER BY k FOR UPDATE OF plain, watched",
+    "update by ctid": "SELECT set_config('my.rows', array_agg(ctid)::text, true) IS NULL FROM plain; "
+                      f"UPDATE plain SET v = 1 WHERE ctid = ANY (current_setting('my.rows')::tid[]); {TOTALS}",
     "insert periods": f"INSERT INTO periods {PERIODS}",
     "update with a trigger": "UPDATE watched SET v = 1",
     "delete with a trigger": "DELETE FROM watched",
@@ -104,6 +118,7 @@ for read in READS:
 REFUSED = {  # by a row in the middle of a batch
     "overlapping periods": (f"INSERT INTO periods {PERIODS}; INSERT INTO periods SELECT -g, int4range(700 - g, 701 - g) * "
                             "CASE g WHEN 40 THEN int4range(0, 700) ELSE 'empty' END FROM generate_series(1, 100) g", "23P01"),
+    "a row met twice": ("INSERT INTO plain SELECT g % 40 FROM generate_series(1, 41) g ON CONFLICT (k) DO UPDATE SET v = 1", "21000"),
     "a duplicate": ("UPDATE plain SET u = -2000 WHERE k = 2001; ALTER TABLE plain ADD UNIQUE (u) DEFERRABLE", "23505"),
 }
 
@@ -161,6 +176,35 @@ def cancel_a_long_join(cluster):
         expect_equal(client.value("SELECT sum(k) FROM generate_series(1, 100) g JOIN parent ON u = -g"), "5050")
 
 
+def meet_another_transaction(cluster):
+    """A batch that meets a locked row waits for it, and then sees what its holder has done."""
+    rows = "INSERT INTO few SELECT g, 1 FROM generate_series(1, 6) g"
+    for node in cluster.roles()[:2]:
+        with node.connect() as client, cluster.roles()[2].connect() as other:
+            def after(change, text, client=client, other=other):
+                other.rows(f"DELETE FROM few; {rows} WHERE g < 6")
+                other.rows(f"BEGIN; {change}")
+                answer = BACKGROUND.submit(client.rows, text)
+                wait_for(lambda: other.value(f"SELECT pg_blocking_pids({client.pid})") == f"{{{other.pid}}}", text)
+                other.rows("COMMIT")
+                return "".join(value for value, in answer.result())
+
+            client.rows("CREATE TABLE IF NOT EXISTS few (k int PRIMARY KEY, v int) WITH (shards = 3, replicas = 1)")
+            update, delete = "UPDATE few SET v = 5 WHERE k = 3", "DELETE FROM few WHERE k = 3"
+            upsert = f"{rows} ON CONFLICT (k) DO UPDATE SET v = few.v + 1 RETURNING v"
+            expect_equal(after(update, upsert), "226221")
+            expect_equal(after(delete, upsert), "221221")
+            expect_equal(after(delete, f"{rows} ON CONFLICT DO NOTHING RETURNING k"), "36")
+            expect_equal(after(update, "SELECT v FROM few ORDER BY k FOR UPDATE"), "11511")
+            expect_equal(after(delete, "SELECT k FROM few ORDER BY k FOR UPDATE"), "1245")
+            unlocked = "SELECT count(*) FROM (SELECT FROM few FOR UPDATE SKIP LOCKED) free"
+            for text, free in (("SELECT FROM few FOR SHARE", "0"), (f"{rows} ON CONFLICT DO NOTHING", "4"),
+                               (f"{rows} ON CONFLICT (k) DO UPDATE SET v = 0 WHERE few.k = 1", "0")):
+                client.rows(f"BEGIN; {text}")
+                expect_equal((text, other.value(unlocked)), (text, free))
+                client.rows("ROLLBACK")
+
+
 def test_rows_travel_in_batches(program):
     with ShardedCluster(program, 0, (*STEADY, "--version-retention", "10min")) as cluster:
         for _ in range(3):
@@ -169,6 +213,7 @@ def test_rows_travel_in_batches(program):
         calls = compare_and_count(cluster)
         read_on_a_follower_and_in_the_past(cluster)
         cancel_a_long_join(cluster)
+        meet_another_transaction(cluster)
     expect(calls["keys, fetched"] > 0, "no call was counted")
     expect_equal({name: count for name, count in calls.items() if count > CALLS_MAX}, {})
 

@@ -3,9 +3,11 @@
 // INSERT … ON CONFLICT, one row at a time: the row is inserted unless a live one is in the way;
 // then it is left out, or that one is locked, read and updated. If the row in the way is newer
 // than the snapshot, READ COMMITTED takes the row's turn again at a newer one; other levels fail.
-// On shards each turn takes a round trip, so a batch is first tried as if all its rows were new.
+// On shards each turn takes a round trip, so a batch is first tried as if all its rows were new. If
+// some are not, it is split by what the snapshot shows, and both parts are tried at once.
 #include "base/map.h"
 #include "catalog/row_stamp.h"
+#include "exec/modify/conflict_match.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
 #include "sql/plan/recheck.h"
@@ -27,7 +29,8 @@ struct Conflict {
     Eval **new_row;
     StrMap *seen; /* keys inserted or updated by this statement */
     RowLock mode;
-    bool is_stale; /* the turn has met a newer row before it changed anything */
+    bool is_stale;     /* the turn has met a newer row before it changed anything */
+    bool expects_rows; /* the last batch that was tried at once had conflicts */
 };
 
 static Status compile_update(Conflict *self)
@@ -145,11 +148,14 @@ done:
     return st;
 }
 
-static void key_vector(Worker *worker, Str key, Vector *out)
+static Batch key_batch(Scope *scope, const Str *keys, uint32_t count)
 {
-    StrView view = strview_make(key.ptr, key.len);
+    Vector *column = scope_new(scope, Vector);
 
-    vector_init_const(out, worker->batch, sql_type(OID_BYTEA), &view);
+    vector_init_flat(column, scope, sql_type(OID_BYTEA), count);
+    for (uint32_t i = 0; i < count; i++)
+        vector_flat(column, StrView)[i] = strview_make(keys[i].ptr, keys[i].len);
+    return (Batch){count, 1, column};
 }
 
 static Status mark_touched(Conflict *self, Str key)
@@ -204,16 +210,18 @@ static Status check_untouched(Conflict *self, Str key)
     return E_CARDINALITY_VIOLATION;
 }
 
-/* `row` is the new row; an update of the primary key has moved it. */
-static Status mark_updated(Conflict *self, Str key, const Batch *row)
+/* `rows` are the new rows; an update of the primary key has moved them. */
+static Status mark_updated(Conflict *self, const Vector *keys, const Batch *rows)
 {
     Status st = OK;
     RowWriter *writer = self->writer;
+    bool has_moved = writer->key_touched && writer->table->key_columns_count > 0;
 
-    if (!writer->key_touched || writer->table->key_columns_count == 0)
-        return mark_touched(self, key);
-    TRY(row_writer_encode_keys(writer, row));
-    TRY(mark_touched(self, byte_list_at(&writer->keys, 0)));
+    if (has_moved)
+        TRY(row_writer_encode_keys(writer, rows));
+    for (uint32_t i = 0; i < rows->rows_count; i++)
+        TRY(mark_touched(self, has_moved ? byte_list_at(&writer->keys, i)
+                                         : strview_str(&vector_at(keys, StrView, i))));
 done:
     return st;
 }
@@ -264,44 +272,79 @@ done:
     return st;
 }
 
-/* DO UPDATE of the existing row; `excluded` is the row proposed. */
-static Status update_existing(Conflict *self, const Batch *existing, Str key, const Batch *excluded,
-                              uint64_t *written)
+/* Existing rows, and the proposed ones that have met them. */
+typedef struct Meetings {
+    Batch existing, keys, excluded;
+    uint32_t *at; /* positions of the proposed rows in their batch */
+} Meetings;
+
+/* What the expressions of DO UPDATE see. */
+static Batch both_rows(const Conflict *self, const Meetings *met)
+{
+    uint32_t columns = self->writer->table->columns_count;
+    Vector *both = scope_new_array(self->writer->worker->batch, Vector, 2 * columns + 1);
+
+    both[columns] = met->existing.columns[columns];
+    for (uint32_t i = 0; i < columns; i++) {
+        both[i] = met->existing.columns[own_position(self, i)];
+        both[columns + 1 + i] = met->excluded.columns[own_position(self, i)];
+    }
+    return (Batch){met->existing.rows_count, 2 * columns + 1, both};
+}
+
+/* Keeps the meetings that pass the WHERE clause. */
+static Status apply_where(const Conflict *self, Meetings *met)
 {
     Status st = OK;
     Worker *worker = self->writer->worker;
-    uint32_t columns = self->writer->table->columns_count;
-    uint32_t width = MAX(2 * columns + 1, excluded->columns_count);
-    Vector *both = scope_new_array(worker->batch, Vector, 2 * columns + 1);
-    Vector *update = scope_new_array(worker->batch, Vector, width);
-    Batch in = {1, 2 * columns + 1, both}, row = {1, 2 * columns + 1, update};
+    Batch in = both_rows(self, met);
+    uint32_t *kept = scope_new_array(worker->batch, uint32_t, in.rows_count);
+    Meetings all = *met;
     const Vector *v;
 
-    both[columns] = existing->columns[columns];
-    for (uint32_t i = 0; i < columns; i++) {
-        both[i] = existing->columns[own_position(self, i)];
-        both[columns + 1 + i] = excluded->columns[own_position(self, i)];
-    }
+    TRY(eval_run(worker, self->where, &in, &v));
+    uint32_t count = eval_select_true(v, in.rows_count, kept);
+    if (count == in.rows_count)
+        goto done;
+    batch_slice(&met->existing, worker->batch, &all.existing, kept, count);
+    batch_slice(&met->keys, worker->batch, &all.keys, kept, count);
+    batch_slice(&met->excluded, worker->batch, &all.excluded, kept, count);
+    for (uint32_t i = 0; i < count; i++)
+        met->at[i] = met->at[kept[i]];
+done:
+    return st;
+}
+
+/* DO UPDATE of the existing rows. Leaves only the meetings that pass WHERE in `met`. */
+static Status update_existing(Conflict *self, Meetings *met, uint64_t *written)
+{
+    Status st = OK;
+    Worker *worker = self->writer->worker;
+    const Batch *existing = &met->existing, *excluded = &met->excluded;
+    uint32_t columns = self->writer->table->columns_count;
+    uint32_t width = MAX(2 * columns + 1, excluded->columns_count);
+    Vector *update = scope_new_array(worker->batch, Vector, width);
+
     /* Before the WHERE clause, which must not see a hidden row. */
     TRY(row_writer_check_policies(self->writer, POLICY_OLD_ROW, existing));
-    if (self->where) {
-        TRY(eval_run(worker, self->where, &in, &v));
-        if (eval_bool_at(v, 0) != 1)
-            goto done;
-    }
+    if (self->where)
+        TRY(apply_where(self, met));
+    if (existing->rows_count == 0)
+        goto done;
+    Batch in = both_rows(self, met), row = {in.rows_count, 2 * columns + 1, update};
     TRY(compute_row(self, &in, update));
     memcpy(update + columns, existing->columns, columns * sizeof *update);
-    key_vector(worker, key, &update[2 * columns]);
+    update[2 * columns] = met->keys.columns[0];
     TRY(row_writer_before(self->writer, MODIFY_UPDATE, &row));
     if (row.rows_count == 0)
         goto done;
     TRY(row_writer_check(self->writer, &row, POLICY_UPDATED_ROW));
     TRY(row_writer_update(self->writer, &row));
-    TRY(mark_updated(self, key, &row));
+    TRY(mark_updated(self, met->keys.columns, &row));
     TRY(row_writer_check_views(self->writer, &row));
     TRY(row_writer_after(self->writer, MODIFY_UPDATE, &row));
     row.columns = memmove(update, row.columns, columns * sizeof *update);
-    (*written)++;
+    *written += row.rows_count;
     if (self->returning == NULL)
         goto done;
     for (uint32_t i = columns; i < excluded->columns_count; i++)
@@ -321,7 +364,7 @@ static Status meet(Conflict *self, const Index *hit, const Batch *row, uint64_t 
     Status st = OK;
     bool found;
     Str key;
-    Batch existing;
+    Meetings met = {.excluded = *row, .at = &(uint32_t){0}};
 
     if (!self->plan->do_update && txn_isolation(self->writer->txn) == ISOLATION_READ_COMMITTED)
         goto done;
@@ -332,13 +375,14 @@ static Status meet(Conflict *self, const Index *hit, const Batch *row, uint64_t 
     }
     if (!self->plan->do_update)
         return check_seen(self, key);
-    TRY(lock_existing(self, key, &existing, &found));
+    TRY(lock_existing(self, key, &met.existing, &found));
     if (!found) {
         st = unseen_row(self);
         goto done;
     }
     TRY(check_untouched(self, key));
-    TRY(update_existing(self, &existing, key, row, written));
+    met.keys = key_batch(self->writer->worker->batch, &key, 1);
+    TRY(update_existing(self, &met, written));
 done:
     return st;
 }
@@ -387,6 +431,137 @@ static Status insert_row(Conflict *self, const Batch *row, uint64_t *written)
     return st;
 }
 
+// --- a batch at once ----------------------------------------------------------------------------
+
+/* Whether DO UPDATE would meet a row twice, which only its turns can decide. */
+static bool meets_twice(const Conflict *self, const ConflictMatches *matches)
+{
+    StrMap *met = strmap_new(self->writer->worker->batch);
+
+    for (uint32_t i = 0; i < matches->met_count; i++) {
+        if (strmap_get(self->seen, matches->keys[i]) || strmap_get(met, matches->keys[i]))
+            return true;
+        strmap_put(met, matches->keys[i], met);
+    }
+    return false;
+}
+
+/* RETURNING has the order of the proposed rows. parts[i] has the rows at positions at[i]. */
+static Status merge_returned(Worker *worker, const RowStore parts[2], uint32_t *const at[2],
+                             RowStore *out)
+{
+    Status st = OK;
+    uint32_t taken[2] = {0};
+    Batch run;
+
+    while (taken[0] < parts[0].rows_count || taken[1] < parts[1].rows_count) {
+        uint32_t next[2];
+
+        for (int i = 0; i < 2; i++)
+            next[i] = taken[i] < parts[i].rows_count ? at[i][taken[i]] : UINT32_MAX;
+        int side = next[1] < next[0];
+        uint32_t first = taken[side];
+        while (taken[side] < parts[side].rows_count && at[side][taken[side]] < next[!side])
+            taken[side]++;
+        ASSERT(parts[side].batches.count == 1);
+        batch_range(&run, worker->batch, parts[side].batches.data, first, taken[side] - first);
+        TRY(row_store_append(worker->ctx, out, &run));
+    }
+done:
+    return st;
+}
+
+/* After the new rows were inserted, and the existing ones claimed. */
+static Status finish_split(Conflict *self, const Batch *fresh, uint32_t *fresh_at, Meetings *met,
+                           uint64_t *written)
+{
+    Status st = OK;
+    Worker *worker = self->writer->worker;
+    Returning unused = {0}, *returning = self->returning ? self->returning : &unused;
+    RowStore *all = returning->rows, parts[2];
+
+    for (int i = 0; all && i < 2; i++)
+        row_store_init(&parts[i], worker->batch, all->types, all->columns_count);
+    returning->rows = &parts[0];
+    if (fresh->rows_count)
+        TRY(note_inserted(self, fresh, written));
+    returning->rows = &parts[1];
+    if (met->existing.rows_count)
+        TRY(update_existing(self, met, written));
+    if (all)
+        TRY(merge_returned(worker, parts, (uint32_t *[]){fresh_at, met->at}, all));
+done:
+    returning->rows = all;
+    return st;
+}
+
+/* *is_done false: nothing has happened. */
+static Status try_split(Conflict *self, const Index *index, const Batch *rows, uint64_t *written,
+                        bool *is_done)
+{
+    Status st = OK;
+    RowWriter *writer = self->writer;
+    Scope *scope = writer->worker->batch;
+    ShardClaims claims = {.mode = self->mode};
+    Meetings met = {0};
+    ConflictMatches matches;
+    Batch fresh;
+
+    TRY(conflict_match(writer, index, rows, &matches));
+    self->expects_rows = matches.met_count > 0;
+    if (self->plan->do_update)
+        *is_done = !meets_twice(self, &matches);
+    else
+        TRY(row_shards_are_stable(writer, matches.keys, matches.met_count, is_done));
+    if (!*is_done)
+        goto done;
+    claims.keys = matches.keys;
+    claims.count = self->plan->do_update ? matches.met_count : 0;
+    batch_slice(&fresh, scope, rows, matches.new_at, matches.new_count);
+    TRY(row_writer_try_insert_all(writer, &fresh, &claims, is_done));
+    if (*is_done && claims.count) {
+        met = (Meetings){.keys = key_batch(scope, matches.keys, claims.count),
+                         .at = memcpy(scope_new_array(scope, uint32_t, claims.count),
+                                      matches.met_at, claims.count * sizeof *met.at)};
+        batch_slice(&met.excluded, scope, rows, matches.met_at, claims.count);
+        TRY(row_decode(writer->worker->ctx, scope, self->codec, matches.rows, claims.count,
+                       &met.existing));
+    }
+    if (*is_done)
+        TRY(finish_split(self, &fresh, matches.new_at, &met, written));
+done:
+    return st;
+}
+
+/* Triggers, routines and volatile functions could notice that the rows are not taken in order. */
+static const Index *splitting_index(const Conflict *self)
+{
+    const RowWriter *writer = self->writer;
+    const Query *query = writer->worker->query;
+    bool has_triggers = writer->triggers || (writer->root && writer->root->triggers);
+
+    if (self->plan->do_update && (has_triggers || query->row_by_row || query_runs_routines(query)))
+        return NULL;
+    return conflict_match_index(writer);
+}
+
+/* *is_done false: nothing has happened. */
+static Status try_batch(Conflict *self, const Batch *rows, uint64_t *written, bool *is_done)
+{
+    Status st = OK;
+    const Index *index = splitting_index(self);
+
+    *is_done = false;
+    if (!self->expects_rows)
+        TRY(row_writer_try_insert_all(self->writer, rows, &(ShardClaims){0}, is_done));
+    if (*is_done)
+        TRY(note_inserted(self, rows, written));
+    else if (index)
+        TRY(try_split(self, index, rows, written, is_done));
+done:
+    return st;
+}
+
 Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
 {
     Status st = OK;
@@ -399,9 +574,9 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
     *written = 0;
     if (is_tried) {
         TRY(row_writer_check(writer, rows, POLICY_INSERTED_ROW));
-        TRY(row_writer_try_insert_all(writer, rows, &is_done));
+        TRY(try_batch(self, rows, written, &is_done));
         if (is_done)
-            return note_inserted(self, rows, written);
+            goto done;
     }
     for (uint32_t i = 0; i < rows->rows_count; i++) {
         batch_range(&row, writer->worker->batch, rows, i, 1);

@@ -3,10 +3,11 @@
 // SELECT … FOR UPDATE and its like: each row that passes is locked under its key, in order, in the
 // calling thread; a row that another transaction holds is skipped where SKIP LOCKED says so. A row
 // that has changed is rechecked. Without a recheck in the plan, the statement runs again instead.
+// Sharded rows are first tried a batch at a time, since each would take a round trip.
 #include "exec/builders.h"
 #include "exec/limit.h"
 #include "exec/modify/recheck.h"
-#include "txn/remote.h"
+#include "exec/modify/row_shards.h"
 
 typedef struct LockStage {
     Stage stage;
@@ -18,26 +19,73 @@ typedef struct LockStage {
     Rechecker *rechecker;
 } LockStage;
 
-/* Whether the transaction has itself written the row since the query's snapshot, as it may while a
-   cursor is open. PostgreSQL leaves such a row out. */
-static Status check_rewritten(const Worker *worker, const KeyPlace *at, bool *out)
+/* Whether the transaction has itself written any of the rows since the query's snapshot, as it may
+   while a cursor is open. PostgreSQL leaves such a row out. Several rows must be sharded. */
+static Status check_rewritten(const Worker *worker, RelationId relation, const Str *keys,
+                              uint32_t count, bool *out)
 {
+    Status st = OK;
     const ExecEnv *env = worker->query->env;
     const Snapshot *snapshot = env->snapshot;
     RemoteRead read = {.scope = worker->batch,
                        .snapshot = snapshot,
-                       .relation = at->relation,
-                       .keys = &at->key,
-                       .keys_count = 1};
+                       .relation = relation,
+                       .keys = keys,
+                       .keys_count = count};
 
     *out = false;
     if (snapshot->own && snapshot->own_mark == 0) /* it sees all of the transaction's writes */
         return OK;
-    if (!relation_is_sharded(at->relation))
-        *out = table_is_rewritten(snapshot, txn_profile(env->txn).writes, at->relation, at->key);
-    else if (txn_has_written(env->txn) && txn_savepoint(env->txn).writes > snapshot->own_mark)
-        return remote_table_get(worker->ctx, &read, NULL, out);
-    return OK;
+    if (!relation_is_sharded(relation)) {
+        ASSERT(count == 1);
+        *out = table_is_rewritten(snapshot, txn_profile(env->txn).writes, relation, keys[0]);
+    } else if (txn_has_written(env->txn) && txn_savepoint(env->txn).writes > snapshot->own_mark) {
+        bool *rewritten = scope_new_array(worker->batch, bool, count);
+
+        TRY(remote_table_get(worker->ctx, &read, NULL, rewritten));
+        *out = memchr(rewritten, true, count) != NULL;
+    }
+done:
+    return st;
+}
+
+/* Locks the whole batch if all its rows are sharded, unlocked and unchanged; else none. */
+static Status try_all(Worker *worker, const LockStage *self, const Batch *in, bool *is_done)
+{
+    Status st = OK;
+    const Plan *plan = self->plan;
+    size_t count_max = (size_t)in->rows_count * plan->lock_rows.count;
+    RowRequest *requests = scope_new_array(worker->batch, RowRequest, count_max);
+    Str *keys = scope_new_array(worker->batch, Str, count_max);
+    uint32_t count = 0;
+    bool is_rewritten = false;
+
+    *is_done = false;
+    for (uint32_t i = 0; i < plan->lock_rows.count; i++) {
+        const Vector *v = &in->columns[self->slots[i]];
+
+        for (uint32_t row = 0; row < in->rows_count; row++) {
+            if (vector_is_null(v, row))
+                continue;
+            KeyPlace place =
+                rechecker_place(self->rechecker, i, strview_str(&vector_at(v, StrView, row)));
+            if (!relation_is_sharded(place.relation))
+                return OK;
+            keys[count] = place.key;
+            requests[count++] = (RowRequest){.place = place, .mode = plan->lock_rows.mode};
+        }
+    }
+    for (uint32_t first = 0, end = 0; first < count && !is_rewritten; first = end) {
+        RelationId relation = requests[first].place.relation;
+
+        while (end < count && requests[end].place.relation == relation)
+            end++;
+        TRY(check_rewritten(worker, relation, keys + first, end - first, &is_rewritten));
+    }
+    if (!is_rewritten)
+        TRY(row_shards_try_locks(worker, requests, count, is_done));
+done:
+    return st;
 }
 
 /* Locks one row of the batch in all tables. */
@@ -62,7 +110,8 @@ static Status lock_row(const LockStage *self, const Batch *in, uint32_t row, Row
             .cannot_recheck = plan->lock_rows.recheck == NULL};
         state = ROW_GONE;
         bool is_rewritten;
-        TRY(check_rewritten(self->worker, &request.place, &is_rewritten));
+        TRY(check_rewritten(self->worker, request.place.relation, &request.place.key, 1,
+                            &is_rewritten));
         if (!is_rewritten)
             TRY(rechecker_lock(self->rechecker, i, &request, &state));
         if (state != ROW_CURRENT)
@@ -98,7 +147,13 @@ static Status lock_push(Worker *worker, Stage *stage, void *state UNUSED, const 
     _Atomic bool *stop = &worker->pipeline->stop;
     RowState found;
     Batch changed;
+    bool is_done = false;
 
+    if (!self->one_by_one && in->rows_count >= TRIED_ROWS_MIN &&
+        txn_can_shard(worker->query->env->txn))
+        TRY(try_all(worker, self, in, &is_done));
+    if (is_done)
+        return emit(worker, self, *in);
     if (self->one_by_one && limit_is_zero(stage->next))
         atomic_store_explicit(stop, true, memory_order_relaxed);
     for (uint32_t row = 0; row < in->rows_count; row++) {

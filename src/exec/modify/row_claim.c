@@ -5,6 +5,7 @@
 #include "exec/modify/row_claim.h"
 
 #include "exec/modify/recheck.h"
+#include "exec/modify/row_shards.h"
 #include "txn/frame.h"
 
 struct RowClaims {
@@ -58,20 +59,42 @@ static RowLock mode_of(const RowClaims *self, const Batch *in, uint32_t row)
                                   row);
 }
 
-static Status claim(RowClaims *self, const Batch *in, uint32_t row, RowWait wait, RowState *out)
+/* False if the row needs no lock, because MERGE inserts it. */
+static bool make_request(const RowClaims *self, const Batch *in, uint32_t row, RowWait wait,
+                         RowRequest *out)
 {
     const ModifyPlan *plan = self->plan;
     const Vector *keys = &in->columns[modify_old_row_at(plan) + plan->table->columns_count];
 
-    *out = ROW_CURRENT;
-    if (vector_is_null(keys, row)) /* MERGE inserts it */
-        return OK;
-    RowRequest request = {
+    if (vector_is_null(keys, row))
+        return false;
+    *out = (RowRequest){
         .place = rechecker_place(self->rechecker, 0, strview_str(&vector_at(keys, StrView, row))),
         .mode = mode_of(self, in, row),
         .wait = wait,
         .will_write = !self->one_by_one};
-    return rechecker_lock(self->rechecker, 0, &request, out);
+    return true;
+}
+
+static Status claim(RowClaims *self, const Batch *in, uint32_t row, RowWait wait, RowState *out)
+{
+    RowRequest request;
+
+    *out = ROW_CURRENT;
+    return make_request(self, in, row, wait, &request)
+               ? rechecker_lock(self->rechecker, 0, &request, out)
+               : OK;
+}
+
+/* Each sharded row would take a round trip, so they are first tried at once. */
+static Status try_all(RowClaims *self, const Batch *in, bool *is_done)
+{
+    RowRequest *requests = scope_new_array(self->worker->batch, RowRequest, in->rows_count);
+    uint32_t count = 0;
+
+    for (uint32_t row = 0; row < in->rows_count; row++)
+        count += make_request(self, in, row, ROW_SKIP_LOCKED, &requests[count]);
+    return row_shards_try_locks(self->worker, requests, count, is_done);
 }
 
 static Status write_current(RowClaims *self, const Batch *in, uint32_t from, uint32_t end)
@@ -145,7 +168,10 @@ Status row_claims_push(RowClaims *self, const Batch *in)
 
     if (self->one_by_one)
         return push_one_by_one(self, in);
-    for (uint32_t row = 0; row < in->rows_count; row++) {
+    bool is_done = false;
+    if (in->rows_count >= TRIED_ROWS_MIN && txn_can_shard(self->worker->query->env->txn))
+        TRY(try_all(self, in, &is_done));
+    for (uint32_t row = 0; !is_done && row < in->rows_count; row++) {
         TRY(claim(self, in, row, row > from ? ROW_SKIP_LOCKED : ROW_WAIT, &state));
         if (state == ROW_CURRENT)
             continue;

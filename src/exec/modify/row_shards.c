@@ -83,9 +83,8 @@ static bool is_plain(const IndexWriter *index)
 
 bool row_shards_may_try(const RowWriter *writer, const Batch *rows)
 {
-    enum { ROWS_MIN = 3 }; /* a failure costs two round trips */
-
-    if (rows->rows_count < ROWS_MIN || !txn_wants_batch(writer->txn, writer->table->relation_id))
+    if (rows->rows_count < TRIED_ROWS_MIN ||
+        !txn_wants_batch(writer->txn, writer->table->relation_id))
         return false;
     for (uint32_t i = 0; i < writer->indexes_count; i++) {
         if (!is_plain(&writer->indexes[i]))
@@ -94,17 +93,82 @@ bool row_shards_may_try(const RowWriter *writer, const Batch *rows)
     return true;
 }
 
-static Status insert_with_entries(RowWriter *writer, const Batch *rows)
-{
-    Status st = row_writer_insert_rows(writer, rows);
+typedef struct TriedInsert {
+    RowWriter *writer;
+    const Batch *rows;
+    const ShardClaims *claims;
+} TriedInsert;
 
-    return st == OK ? row_writer_insert_entries(writer, rows) : st;
+/* In a batch that is only tried, every verdict is TXN_GRANTED until an operation has failed. */
+static Status claim_and_insert(void *arg)
+{
+    Status st = OK;
+    const TriedInsert *self = arg;
+    RowWriter *writer = self->writer;
+    TxnVerdict verdict;
+
+    for (uint32_t i = 0; i < self->claims->count; i++)
+        TRY(txn_claim_row(writer->worker->ctx, writer->txn, writer->table->relation_id,
+                          self->claims->keys[i], self->claims->mode, &verdict));
+    if (self->rows->rows_count == 0)
+        goto done;
+    TRY(row_writer_insert_rows(writer, self->rows));
+    TRY(row_writer_insert_entries(writer, self->rows));
+done:
+    return st;
 }
 
-Status row_shards_try_insert(RowWriter *writer, const Batch *rows, bool *is_done)
+Status row_shards_try_insert(RowWriter *writer, const Batch *rows, const ShardClaims *claims,
+                             bool *is_done)
 {
-    return txn_try_batch(writer->worker->ctx, writer->txn, run_step,
-                         &(Batched){writer, rows, insert_with_entries}, is_done);
+    return txn_try_batch(writer->worker->ctx, writer->txn, claim_and_insert,
+                         &(TriedInsert){writer, rows, claims}, is_done);
+}
+
+typedef struct TriedLocks {
+    Worker *worker;
+    const RowRequest *requests;
+    uint32_t count;
+} TriedLocks;
+
+static Status lock_all(void *arg)
+{
+    Status st = OK;
+    const TriedLocks *self = arg;
+    TxnVerdict verdict;
+    bool is_skipped;
+
+    for (const RowRequest *at = self->requests; at < self->requests + self->count; at++)
+        TRY(txn_lock_row(self->worker->ctx, self->worker->query->env->txn, at->place.relation,
+                         at->place.key, at->mode, false, true, &is_skipped, &verdict));
+done:
+    return st;
+}
+
+Status row_shards_are_stable(RowWriter *writer, const Str *keys, uint32_t count, bool *out)
+{
+    Worker *worker = writer->worker;
+    RowRequest *requests = scope_new_array(worker->batch, RowRequest, count + 1);
+
+    for (uint32_t i = 0; i < count; i++)
+        requests[i] =
+            (RowRequest){.place = {writer->table->relation_id, keys[i]}, .mode = ROW_KEY_SHARE};
+    return txn_probe_batch(worker->ctx, writer->txn, lock_all,
+                           &(TriedLocks){worker, requests, count}, out);
+}
+
+Status row_shards_try_locks(Worker *worker, const RowRequest *requests, uint32_t count,
+                            bool *is_done)
+{
+    Txn *txn = worker->query->env->txn;
+
+    *is_done = false;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!txn_wants_batch(txn, requests[i].place.relation))
+            return OK;
+    }
+    return txn_try_batch(worker->ctx, txn, lock_all, &(TriedLocks){worker, requests, count},
+                         is_done);
 }
 
 Status row_shards_rewritten(Worker *worker, RelationId relation, const Vector *keys, uint32_t count,

@@ -7,6 +7,17 @@
 
 #include "exec/modify/row_writer.h"
 #include "txn/remote.h"
+#include "txn/rows/row_lock.h"
+
+/* Fewer rows are not tried at once, since a failure costs two round trips. */
+#define TRIED_ROWS_MIN 3
+
+/* Existing rows of the writer's table. */
+typedef struct ShardClaims {
+    const Str *keys;
+    uint32_t count;
+    RowLock mode;
+} ShardClaims;
 
 /* The keys of a sharded table without a clustering key. */
 Status row_shards_encode_keys(RowWriter *writer, const Batch *rows);
@@ -23,8 +34,15 @@ Status row_shards_batch(RowWriter *writer, const Batch *rows,
                         Status (*step)(RowWriter *writer, const Batch *rows));
 /* Whether an INSERT … ON CONFLICT should first try all these rows at once. */
 bool row_shards_may_try(const RowWriter *writer, const Batch *rows);
-/* Writes the rows and their index entries, or nothing if any key is taken or locked. */
-Status row_shards_try_insert(RowWriter *writer, const Batch *rows, bool *is_done);
+/* Claims the existing rows, and writes the new ones with their index entries. It does nothing if
+ * any key is taken, locked or changed. */
+Status row_shards_try_insert(RowWriter *writer, const Batch *rows, const ShardClaims *claims,
+                             bool *is_done);
+/* Whether all the rows are still there, and nobody is removing one. It keeps no lock. */
+Status row_shards_are_stable(RowWriter *writer, const Str *keys, uint32_t count, bool *out);
+/* Locks all the rows at once, or none if any is not sharded, is locked or has changed. */
+Status row_shards_try_locks(Worker *worker, const RowRequest *requests, uint32_t count,
+                            bool *is_done);
 /* By row: whether another part of the statement has written its key, which is in `keys`. */
 Status row_shards_rewritten(Worker *worker, RelationId relation, const Vector *keys, uint32_t count,
                             bool *out);

@@ -689,12 +689,13 @@ done:
     return st;
 }
 
-Status row_writer_try_insert_all(RowWriter *writer, const Batch *rows, bool *is_done)
+Status row_writer_try_insert_all(RowWriter *writer, const Batch *rows, const ShardClaims *claims,
+                                 bool *is_done)
 {
     Status st = OK;
 
-    TRY(row_shards_try_insert(writer, rows, is_done));
-    if (!*is_done)
+    TRY(row_shards_try_insert(writer, rows, claims, is_done));
+    if (!*is_done || rows->rows_count == 0)
         goto done;
     TRY(charge_quota(writer, rows));
     count_rows(writer, USAGE_INSERTED, rows->rows_count);

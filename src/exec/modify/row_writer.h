@@ -98,8 +98,11 @@ Status row_writer_delete(RowWriter *writer, const Batch *rows);
 /* One row's turn in an INSERT … ON CONFLICT. `rows` holds one row, checked. *hit: the index in
    which a live row was in the way (then nothing is written), NULL: inserted. */
 Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index **hit);
-/* All turns at once, if no row meets another. REQUIRES: row_shards_may_try. */
-Status row_writer_try_insert_all(RowWriter *writer, const Batch *rows, bool *is_done);
+/* All turns at once, if no row meets another and the claims succeed. REQUIRES: row_shards_may_try.
+ */
+struct ShardClaims;
+Status row_writer_try_insert_all(RowWriter *writer, const Batch *rows,
+                                 const struct ShardClaims *claims, bool *is_done);
 
 // --- inside modify/ -----------------------------------------------------------------------------
 

@@ -279,7 +279,9 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
         goto done;
     *flag = profile.is_batching && op->kind == ROW_OP_REFERENCE;
     routed.kind = *flag ? ROW_OP_REQUIRE : routed.kind;
-    bool is_queued = *flag || routed.kind <= (profile.is_batching ? ROW_OP_DELETE : ROW_OP_ERASE);
+    bool is_queued =
+        *flag || routed.kind <= (profile.is_batching ? ROW_OP_DELETE : ROW_OP_ERASE) ||
+        (profile.only_tries && (op->kind == ROW_OP_CLAIM || op->kind == ROW_OP_LOCK_SKIP));
     if (!is_queued || op->relation != self->batch_relation)
         TRY(remote_settle_batch(ctx, self));
     if (self->batch_failed) /* ends the attempt; the batch is repeated row by row */
