@@ -208,6 +208,7 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
         TRY(control_retry(ctx, st, key.text, &attempts));
         TRY(check_head(ctx, bucket, &bucket->tag));
     }
+    continuity_note_counter(bucket, copy); /* before anything acknowledges this head's commits */
     bucket->renewed_ns = start_ns;
     bucket->stored_counter = copy->counter;
     mutex_lock(&bucket->mutex);
@@ -219,7 +220,6 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
         gate_confirm(bucket->gate, copy->through_ts);
         adjust_gate(bucket);
     }
-    continuity_note_counter(bucket, copy);
 done:
     mem_free(copy);
     return st;
