@@ -4,6 +4,7 @@
 // and the terms by which a GiST index finds their rows. See datum_kernel.h and index/opclass.h.
 #include "func/datum_kernel.h"
 #include "func/index/opclass.h"
+#include "types/array.h"
 #include "types/contrib/ltree.h"
 #include "types/unicode.h"
 
@@ -274,10 +275,32 @@ static Str fixed_start(Str pattern)
     return pattern;
 }
 
+/* The operator refuses an array with a NULL, so that one must find every row. */
+static Status search_any_pattern(FuncCall *call, const Datum *patterns, TermSearch *out)
+{
+    Status st = OK;
+    ArrayView array;
+
+    array_view(datum_str(patterns), &array);
+    out->needed = array.dimensions <= 1;
+    for (uint32_t i = 0; i < array.count; i++) {
+        Datum pattern = array_get(&array, i);
+        TermSearch *part = search_add(call, out, false);
+
+        TRY(ctx_check_cancel(call->ctx));
+        if (!pattern.is_null)
+            search_subtree(call, fixed_start(datum_str(&pattern)), part);
+    }
+done:
+    return st;
+}
+
 static Status ltree_search(FuncCall *call, const char *op, const Datum *operand, TermSearch *out)
 {
     Str text = datum_str(operand);
 
+    if (operand->type.oid == OID_LQUERY_ARRAY)
+        return search_any_pattern(call, operand, out);
     if (operand->type.oid == OID_LQUERY)
         search_subtree(call, fixed_start(text), out);
     if (operand->type.oid != OID_LTREE)
@@ -296,4 +319,4 @@ static Status ltree_search(FuncCall *call, const char *op, const Datum *operand,
     return OK;
 }
 
-const TermOps ltree_terms = {" = < <= > >= @> <@ ~ ", ltree_extract, ltree_search};
+const TermOps ltree_terms = {" = < <= > >= @> <@ ~ ? ", ltree_extract, ltree_search};
