@@ -252,10 +252,31 @@ bool expr_has_subquery(const Expr *expr)
     return found;
 }
 
+static bool find_volatile(void *arg, Expr *expr);
+
+static bool loops_over_elements(const Expr *expr)
+{
+    return expr_is_each_element(expr) || expr_is_map_elements(expr);
+}
+
+/* In the body of such a loop, whose operands all belong to it or to calls inside it. */
+static bool find_volatile_in_body(void *found, Expr *expr)
+{
+    if (loops_over_elements(expr) || expr_is_operand(expr) || expr_is_with_operand(expr))
+        return true;
+    return find_volatile(found, expr);
+}
+
 static bool find_volatile(void *arg, Expr *expr)
 {
     bool *found = arg;
 
+    /* A loop can move as a whole, although its parts cannot. */
+    if (loops_over_elements(expr)) {
+        expr_walk(expr->args[0], find_volatile, found);
+        expr_walk(expr->args[1], find_volatile_in_body, found);
+        return false;
+    }
     if (expr->kind == EXPR_FUNC && expr->func.info->volatility == VOLATILE)
         *found = true;
     else if (expr->kind == EXPR_SUBQUERY && !expr->subquery.is_stable &&
