@@ -127,6 +127,7 @@ struct PlStatement {
     ARRAY(PlBranch) branches;
     ARRAY(PlOption) options;
     uint32_t slot;
+    bool may_be_left; /* by an EXIT, CONTINUE or RETURN inside it */
     union {
         bool strict, reverse, chain, stacked, no_scroll;
         uint32_t slice;

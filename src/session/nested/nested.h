@@ -97,6 +97,7 @@ typedef struct NestedResult {
     Scope *scope;                 /* in: holds the result */
     NestedKeep keep;              /* in */
     NestedPace pace;              /* in; on demand, the AST must live as long as `scope` */
+    bool may_stop;                /* in: a loop may end before it has read all rows */
     const struct ExecSink *sink;  /* in: if set, it gets a planned statement's rows instead */
     bool may_commit;              /* in: CALL and DO inherit the frame's transaction control */
     uint64_t count;               /* rows returned or modified */

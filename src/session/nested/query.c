@@ -56,7 +56,7 @@ typedef struct Execution {
     NestedQuery *query;
     Variables *variables;
     NestedAssignment assignment; /* without a target: it is none */
-    bool stops_early;            /* at its first or second row */
+    uint32_t first_rows;         /* that its reader is likely to stop after; 0: all */
     NestedPlan *attempted;       /* the generic plan of the last attempt */
     const NestedPlan *chosen;    /* what that attempt runs; NULL before it is admitted */
     NestedResult *result;
@@ -169,7 +169,8 @@ static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *e
         compile_scalars(plan, env);
     if (plan->scalars == NULL) {
         TRY(sql_optimise_first(&session->ctx, scope, env, session->node->storage,
-                               e->stops_early ? 2 : first_rows_of_query(e->query->ast), statement));
+                               e->first_rows ? e->first_rows : first_rows_of_query(e->query->ast),
+                               statement));
         plan->point = point_query_new(scope, statement, &session->info);
         plan->planning = custom_plan_assess(statement);
     }
@@ -669,13 +670,20 @@ static Status run_in_frame(Execution *e, NestedResult *result)
     return st;
 }
 
+static uint32_t first_rows_read(const NestedResult *result)
+{
+    if (stops_early(result))
+        return 2;
+    return result->may_stop ? FIRST_ROWS_OF_CURSOR : 0;
+}
+
 Status nested_run(Session *session, NestedQuery *query, Variables *variables, NestedResult *result)
 {
     Execution e = {.session = session,
                    .scope = result->scope,
                    .query = query,
                    .variables = variables,
-                   .stops_early = stops_early(result)};
+                   .first_rows = first_rows_read(result)};
 
     return run_in_frame(&e, result);
 }
@@ -716,7 +724,7 @@ Status nested_assigned_value(Session *session, Scope *scope, NestedQuery *query,
     e.query = query;
     e.variables = variables;
     e.assignment = assignment;
-    e.stops_early = false;
+    e.first_rows = 0;
     TRY(prepare(&e));
     NestedPlan *plan = query->plan;
     if (plan->assignment.change)

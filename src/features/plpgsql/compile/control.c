@@ -192,6 +192,13 @@ static bool is_loop(const PlStatement *s)
     return s->kind >= PL_LOOP && s->kind <= PL_FOREACH;
 }
 
+/* Marks the statements that a jump leaves: all inside `end`, which may be NULL. */
+static void note_left(const PlParser *p, const PlEnclosing *end)
+{
+    for (const PlEnclosing *at = p->enclosing; at != end; at = at->outer)
+        at->statement->may_be_left = true;
+}
+
 static void parse_jump(PlParser *p, PlStatement *s)
 {
     Str label = pl_at(p, "; when") ? STR("") : pl_name(p);
@@ -210,6 +217,8 @@ static void parse_jump(PlParser *p, PlStatement *s)
         pl_fail(p, E_SYNTAX, "block label \"%s\" cannot be used in CONTINUE", label.ptr);
     else
         s->destination = at->statement;
+    if (at)
+        note_left(p, s->kind == PL_EXIT ? at->outer : at);
     if (pl_accept(p, "when"))
         s->expr = pl_expr_until(p, ";");
 }
@@ -239,6 +248,8 @@ static void parse_return(PlParser *p, PlStatement *s)
         if (!p->routine->returns_set)
             pl_fail(p, E_DATATYPE_MISMATCH, "cannot use %s in a non-SETOF function", s->words);
     }
+    if (s->kind == PL_RETURN)
+        note_left(p, NULL);
     const char *reason = no_value_reason(p->routine, s);
     PlParser ahead = *p;
     if (s->kind == PL_RETURN_QUERY) {

@@ -11,7 +11,7 @@
 /* The blocks and loops around the current statement, innermost first. */
 typedef struct PlEnclosing {
     const struct PlEnclosing *outer;
-    const PlStatement *statement;
+    PlStatement *statement;
 } PlEnclosing;
 
 typedef struct PlParser {

@@ -169,7 +169,8 @@ Status pl_run_for_query(PlRun *r, const PlStatement *s)
 {
     Status st = OK;
     NestedResult result = {.scope = scope_open(r->invocation->scope, "loop"),
-                           .pace = PACE_ON_DEMAND_HELD};
+                           .pace = PACE_ON_DEMAND_HELD,
+                           .may_stop = s->may_be_left};
 
     TRY(run_for_rows(r, &s->source, &result));
     TRY(loop_over(r, s, &result));
