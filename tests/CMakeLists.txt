@@ -365,8 +365,8 @@ if(TARGET dbaspot)
   add_test(NAME "workload/answers" COMMAND tests/workload/answers_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("workload/answers" PROPERTIES LABELS sql TIMEOUT 300 SKIP_RETURN_CODE 77)
-  # Their work under wrong estimates, and that of statements that could be quadratic.
-  foreach(name estimates shapes)
+  # Their work under wrong estimates, and that of statements that could be quadratic or may end early.
+  foreach(name early estimates shapes)
     add_test(NAME "workload/${name}" COMMAND tests/workload/${name}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("workload/${name}" PROPERTIES LABELS "sql;optimized" TIMEOUT 600

@@ -76,6 +76,7 @@ struct Query {
     bool row_by_row;                 /* see sql/plan/row_order.h */
     bool reads_tables;               /* in its own steps, rather than through a producer */
     Producer *producer;              /* that runs it; NULL: it runs to its end */
+    struct Source *chunk;            /* of sorted rows that it groups; see incremental_sort.c */
     Query *sharing;                  /* keeps its uncorrelated subqueries; NULL: it does */
     const Snapshot *written;         /* as ExecEnv.written, if only a feed hides the writes */
     bool overlaps_writes;            /* its feed need not pause the workers */

@@ -33,6 +33,7 @@ INSERT INTO account SELECT id, t FROM big WHERE id < 999;
 CREATE TABLE tiny (id int PRIMARY KEY);
 INSERT INTO tiny SELECT generate_series(1, 40);
 CREATE TABLE huge AS SELECT generate_series(1, {HUGE_ROWS}) * 2 AS k;
+CREATE DOMAIN natural_number AS int CHECK (VALUE >= 0);
 CREATE SEQUENCE calls;
 CREATE FUNCTION counted(int, int) RETURNS boolean LANGUAGE plpgsql IMMUTABLE COST 1
     AS 'BEGIN RETURN nextval(''calls'') > 0; END';
@@ -85,8 +86,22 @@ PAIRED = [
     "few.k >= big.k AND few.k < big.k + 2",
     "int4range(big.k, big.k + 2) @> few.k",
     "(big.k = few.k OR big.parent = few.id)",
+    "ARRAY[big.k]::natural_number[] = ARRAY[few.k]::natural_number[]",
 ]
 PAIRS_MAX = 20 * OUTER_ROWS
+
+# Each would start a subquery for each outer row.
+WITHIN = [
+    f"SELECT * FROM few WHERE {outer} (SELECT FROM big WHERE big.k = few.k AND {inner}"
+    f" (SELECT FROM line WHERE {link}))"
+    for outer in ("EXISTS", "NOT EXISTS") for inner in ("EXISTS", "NOT EXISTS")
+    for link in ("ticket = big.id AND shop < few.id", "ticket = few.id")
+]
+STARTS_MAX = 10
+
+
+def most_starts(peer: Any, text: str) -> int:
+    return max(node.get("Actual Loops", 0) for node in work.explain(peer, text))
 
 
 def rows_read(peer: Any, text: str, table: str) -> int:
@@ -125,6 +140,7 @@ def main() -> bool:
         cases = [(text, rows_read(peer, text, "big"), SCANS_MAX * ROWS) for text in REPEATED]
         cases += [(text, rows_read(peer, text, table), most) for text, table, most in SPARED]
         cases += [(condition, pairs_tested(peer, condition), PAIRS_MAX) for condition in PAIRED]
+        cases += [(text, most_starts(peer, text), STARTS_MAX) for text in WITHIN]
         cases.append((NESTED_IN, rows_read(peer, NESTED_IN, "huge"), SCANS_MAX * HUGE_ROWS))
         cases.append(("an underestimated index join", index_lookups(peer), 500))
         cases.append(("a shared join", shared_join_rows(peer), ROWS // 10))

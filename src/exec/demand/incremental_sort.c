@@ -2,17 +2,20 @@
 //
 // The input is in the order of the first sort keys. It is cut into chunks: as many rows as are
 // wanted, and then the ties of the last one. Each chunk goes through an ordinary sort in a query of
-// its own, so a large group of ties can spill. See presorted.h.
+// its own, so a large group of ties can spill. If the sort is above an aggregate whose input has
+// that order, this input is cut instead, and each chunk is grouped before it is sorted. See
+// presorted.h.
 #include "exec/demand/pace.h"
 #include "exec/demand/presorted.h"
 #include "exec/limit.h"
+#include "sql/plan/sorted_input.h"
 
 /* The source of a chunk's sort. */
 typedef struct Cutter {
     Source source;
-    const Plan *sort;
-    Worker *worker; /* of the whole query, since the keys outlive a chunk */
-    SortKeys keys;  /* the presorted ones */
+    const Plan *sort; /* whose input is cut */
+    Worker *worker;   /* of the whole query, since the keys outlive a chunk */
+    SortKeys keys;    /* the presorted ones */
     Puller input;
     Scope *scope;
     Batch pending; /* pulled, and from `first` on not yet in a chunk */
@@ -24,6 +27,7 @@ typedef struct Cutter {
 
 typedef struct IncrementalSort {
     Source source;
+    const Plan *sort;
     const Stage *to;
     Cutter cutter;
     Scope *scope; /* of the chunk */
@@ -82,26 +86,30 @@ static const SourceOps cutter_ops = {.name = "chunk",
 
 static Status build_chunk(Query *query, void *arg, Stage *to)
 {
-    Cutter *cutter = arg;
+    IncrementalSort *self = arg;
 
-    return build_sort_of(query, cutter->sort, &cutter->source, to);
+    if (self->sort == self->cutter.sort)
+        return build_sort_of(query, self->sort, &self->cutter.source, to);
+    query->chunk = &self->cutter.source;
+    return build_sort_of(query, self->sort, NULL, to);
 }
 
 static Status begin_chunk(Worker *worker, IncrementalSort *self)
 {
     Query *whole = worker->query;
-    const RowStore *like = &self->cutter.input.rows;
+    const Plan *sort = self->sort;
 
     scope_reset(self->scope);
     Query *query = query_new(worker->ctx, self->scope, whole->env, whole, whole->outer);
     query->workers_max = 1;
+    query->avoids_device = true;
     self->cutter.missing =
         MAX(limit_batch_rows(worker, self->to, self->cutter.all, BATCH_ROWS_MAX), 1);
     self->cutter.ties = 0;
     self->chunk = (Puller){0};
-    row_store_init(&self->chunk.rows, scope_open(self->scope, "sorted rows"), like->types,
-                   like->columns_count);
-    return producer_new_built(query, build_chunk, &self->cutter, row_store_sink(&self->chunk.rows),
+    row_store_init(&self->chunk.rows, scope_open(self->scope, "sorted rows"),
+                   plan_column_types(self->scope, sort), sort->columns_count);
+    return producer_new_built(query, build_chunk, self, row_store_sink(&self->chunk.rows),
                               &self->chunk.input);
 }
 
@@ -137,19 +145,28 @@ static const SourceOps sorted_ops = {.name = "incremental sort",
 
 Status build_incremental_sort(Query *query, const Plan *sort, Stage *to)
 {
+    ASSERT(sort->sort.presorted > 0 && !sort->sort.limit && !sort->sort.offset);
+    if (query->chunk) {
+        ASSERT(((const Cutter *)query->chunk)->sort == sort);
+        pipeline_add(query, query->chunk, to);
+        return OK;
+    }
+    if (sort_only_declares_order(sort))
+        return build_plan(query, sort->children[0], to);
+    const Plan *cut = sort_grouped_input(sort) ? sort_grouped_input(sort) : sort;
     IncrementalSort *self = scope_new(query->scope, IncrementalSort);
     Cutter *cutter = &self->cutter;
 
-    ASSERT(sort->sort.presorted > 0 && !sort->sort.limit && !sort->sort.offset);
     self->source.ops = &sorted_ops;
+    self->sort = sort;
     self->to = to;
     self->scope = scope_open(query->scope, "chunk");
     *cutter = (Cutter){.source.ops = &cutter_ops,
-                       .sort = sort,
-                       .keys = {.keys = sort->sort.keys, .count = sort->sort.presorted},
+                       .sort = cut,
+                       .keys = {.keys = cut->sort.keys, .count = cut->sort.presorted},
                        .scope = scope_open(query->scope, "pending rows")};
     strbuf_init_in(&cutter->last, query->scope);
     strbuf_init_in(&cutter->key, query->scope);
     pipeline_add(query, &self->source, to);
-    return puller_init(query, sort->children[0], &cutter->input);
+    return puller_init(query, cut->children[0], &cutter->input);
 }

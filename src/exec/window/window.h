@@ -131,6 +131,8 @@ static inline bool frame_has_range_offset(const WindowFrame *frame)
 void frame_init(Frame *frame, Scope *scope, const WindowStage *stage, uint32_t at);
 /* Before the first batch of a run. */
 void frame_begin(const Run *run, Frame *frame);
+/* The run has gained rows since the frame's last batch. */
+void frame_extend(Frame *frame);
 /* The next batch begins at this row. */
 void frame_seek(Frame *frame, uint32_t row);
 /* Whether the bounds of a row's frame can be found without those of the rows before it. */
@@ -184,7 +186,7 @@ Status window_calls_batch(WindowCalls *calls, uint32_t first, uint32_t rows, Vec
 /* Sets stage->offsets. */
 Status window_eval_offsets(Query *query, const WindowStage *stage);
 
-/* window_stream.c: a window without keys that reads its input only as far as it must. */
+/* window_stream.c: a window that need not sort, and reads its input only as far as it must. */
 bool window_stream_suits(const Query *query, const WindowStage *stage, const Stage *to);
 Status build_window_stream(Query *query, const WindowStage *stage, Stage *to);
 

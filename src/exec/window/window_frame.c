@@ -79,6 +79,18 @@ static void enter_partition(Frame *frame, uint32_t begin, uint32_t end)
     frame->found[0] = frame->found[1] = begin;
 }
 
+void frame_extend(Frame *frame)
+{
+    if (frame->range_key == NULL)
+        return;
+    const uint32_t *partition = &frame->partitions->rows[frame->partition];
+    uint32_t start = frame->found[0], end = frame->found[1];
+
+    enter_partition(frame, partition[0], partition[1]);
+    frame->found[0] = start;
+    frame->found[1] = end;
+}
+
 void frame_seek(Frame *frame, uint32_t row)
 {
     frame->partition = starts_find(frame->partitions, row);

@@ -126,7 +126,7 @@ static double full_cost(Optimiser *o, const Plan *scan)
     return rows * row_cost(o, scan) + (paths_are_forced(o) ? COST_FORCED : COST_LOOKUP);
 }
 
-static double filters_cost(const ExprList *conjuncts, const AccessPath *path)
+static double filters_cost(Optimiser *o, const ExprList *conjuncts, const AccessPath *path)
 {
     uint32_t left = 0;
 
@@ -134,7 +134,8 @@ static double filters_cost(const ExprList *conjuncts, const AccessPath *path)
         left += path->used[i]                         ? 0
                 : conjuncts->data[i]->kind == EXPR_OR ? conjuncts->data[i]->args_count
                                                       : 1;
-    return path->rows * left * COST_CONDITION;
+    return path->rows * left * COST_CONDITION +
+           path->rows * conditions_routines_cost(o, conjuncts, path->used);
 }
 
 // --- choosing ----------------------------------------------------------------------------------
@@ -156,7 +157,7 @@ static bool try_branches(const AccessSearch *s, KeyInfo *key, AccessPath *best)
     for (uint32_t i = 0; i < s->conjuncts->count && !best->unique; i++) {
         if (!branches_match(s, i, key, &path))
             continue;
-        path.cost += filters_cost(s->conjuncts, &path);
+        path.cost += filters_cost(s->o, s->conjuncts, &path);
         /* Through one key they read no more than without, whatever the estimates add up to. */
         if (key && !found && (path.rows >= best->rows || paths_are_forced(s->o)) && path.used[i])
             path.cost = MIN(path.cost, nextafter(best->cost, 0));
@@ -169,7 +170,7 @@ bool access_by_key(const AccessSearch *s, KeyInfo *key, AccessPath *out)
 {
     bool is_bounded = access_by_bounds(s, key, out);
 
-    out->cost += filters_cost(s->conjuncts, out);
+    out->cost += filters_cost(s->o, s->conjuncts, out);
     return try_branches(s, key, out) || is_bounded;
 }
 
@@ -179,7 +180,7 @@ void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, Ac
     AccessPath full = {.method = SCAN_FULL, .rows = rows}, path;
 
     full.served = full.used = scope_new_array(o->scope, bool, conjuncts->count + 1);
-    full.cost = full_cost(o, scan) + filters_cost(conjuncts, &full);
+    full.cost = full_cost(o, scan) + filters_cost(o, conjuncts, &full);
     *out = full;
     if (conjuncts->count == 0 || paths_are_off(o))
         return;

@@ -5,11 +5,13 @@
 // executor tries further orders, since it can return to the written one. See condition_order.h.
 #include "sql/optimise/condition_order.h"
 
+#include "sql/plan/exchange.h"
 #include "sql/plan/leakproof.h"
 
-#define COST_CORRELATED 10000.0
-#define COSTLY_MIN      50.0 /* a routine costs 100 unless it says otherwise */
-#define OVERTAKE_FACTOR 5.0
+#define COST_CORRELATED  10000.0
+#define COSTLY_MIN       50.0 /* a routine costs 100 unless it says otherwise */
+#define OVERTAKE_FACTOR  5.0
+#define COST_OF_DECLARED 0.02 /* one unit of a routine's COST, in the costs of plans */
 
 /* Roughly, in comparisons of integers. */
 static double condition_cost(const Expr *expr)
@@ -43,6 +45,31 @@ static double routines_cost(const Expr *condition)
 
     expr_walk((Expr *)condition, add_routine, &cost);
     return cost;
+}
+
+/* A value such as current_tenant() is computed once. */
+static bool add_routine_of_row(void *cost, Expr *expr)
+{
+    if (expr->kind == EXPR_FUNC && expr->func.info->is_routine && expr_is_invariant(expr))
+        return false;
+    return add_routine(cost, expr);
+}
+
+double conditions_routines_cost(Optimiser *o, const ExprList *conditions, const bool *used)
+{
+    ExprList plain = {0};
+    double cost = 0;
+
+    for (uint32_t i = 0; o->statement->runs_routines && i < conditions->count; i++) {
+        if (used && used[i])
+            continue;
+        double own = 0;
+        expr_walk(conditions->data[i], add_routine_of_row, &own);
+        if (own == 0)
+            array_push(o->scope, &plain, conditions->data[i]);
+        cost += own;
+    }
+    return cost > 0 ? cost * COST_OF_DECLARED * selectivity_of_list(o, &plain) : 0;
 }
 
 static bool may_overtake(const Expr *later, const Expr *earlier, bool is_protected)

@@ -11,5 +11,8 @@
 void conditions_sort(Optimiser *o, ExprList *conditions, bool is_protected);
 /* Of any node: only moves cheap conditions before calls of routines and correlated subqueries. */
 void conditions_defer_costly(Optimiser *o, ExprList *conditions, bool is_protected);
+/* What the routines in the conditions cost for one row, which must pass the others first. `used`
+   marks the conditions to leave out, and may be NULL. */
+double conditions_routines_cost(Optimiser *o, const ExprList *conditions, const bool *used);
 
 #endif

@@ -8,8 +8,6 @@
 
 #include <math.h>
 
-/* Each holds a batch. An attempt may merge more, since its budget bounds their rows. */
-#define MERGED_ARMS_MAX 256
 #define COST_MERGED_ROW 0.4
 
 Goal order_goal_within(Optimiser *o, const Goal *goal, const IdSet *columns)
@@ -133,8 +131,7 @@ static Stream stream_of_union(Optimiser *o, const Plan *plan, const Goal *goal)
     Stream stream = plan->setop.of_partitions && !goal->is_merged
                         ? ordered_union(o, plan, goal, false)
                         : (Stream){0};
-    bool may_merge =
-        goal->is_hopeful || (goal->may_merge && early_count_scans(plan) <= MERGED_ARMS_MAX);
+    bool may_merge = goal->is_hopeful || goal->may_merge;
 
     return !stream.plan && may_merge && !goal->spans_partitions ? merged_union(o, plan, goal)
                                                                 : stream;
@@ -157,6 +154,10 @@ Stream order_stream(Optimiser *o, Plan *plan, const Goal *goal)
                                                                    : ordered_scan(o, plan, goal);
     if (plan->kind == PLAN_SETOP && plan->setop.op == SETOP_UNION_ALL && goal->keys_count)
         return stream_of_union(o, plan, goal);
+    if (plan->kind == PLAN_AGGREGATE)
+        return ordered_groups(o, plan, goal);
+    if (plan->kind == PLAN_WINDOW)
+        return ordered_window(o, plan, goal);
     if (u64map_get(o->joins, (uintptr_t)plan))
         return ordered_join(o, plan, goal);
     if (plan->kind == PLAN_PROJECT) {

@@ -47,18 +47,20 @@ static void merge_limit(Plan **slot)
     *slot = child;
 }
 
-/* A projection that can fail goes above the LIMIT, so that rows beyond it raise no error. */
+/* A projection that can fail or is costly goes above the LIMIT, so that rows beyond it raise no
+   error and take no time. */
 static void project_after_limit(Plan **slot)
 {
     Plan *limit = *slot, *project = limit->children[0];
-    bool partial = false;
+    bool moves = false;
 
     if (limit->kind != PLAN_LIMIT || limit->limit.with_ties || project->kind != PLAN_PROJECT ||
         project->columns_count != limit->columns_count)
         return;
     for (uint32_t i = 0; i < project->columns_count; i++)
-        partial |= expr_is_partial(project->project.exprs.data[i]);
-    if (!partial || plan_is_volatile(project))
+        moves |= expr_is_partial(project->project.exprs.data[i]) ||
+                 expr_is_costly(project->project.exprs.data[i]);
+    if (!moves || plan_is_volatile(project))
         return;
     limit->children[0] = project->children[0];
     limit->columns = limit->children[0]->columns;

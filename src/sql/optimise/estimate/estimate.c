@@ -7,8 +7,10 @@
 #include "catalog/system_views.h"
 #include "foreign/foreign.h"
 #include "sql/optimise/access.h"
+#include "sql/optimise/condition_order.h"
 #include "sql/optimise/one_time.h"
 #include "sql/plan/partition.h"
+#include "sql/plan/sorted_input.h"
 #include "storage/parquet/set.h"
 #include "types/array.h"
 
@@ -275,8 +277,11 @@ static double startup_cost(const Plan *plan)
         return plan->setop.of_partitions ? startup_cost(plan->children[0]) : plan->cost;
     case PLAN_SORT:
         if (plan->sort.presorted)
-            return startup_cost(plan->children[0]);
+            return startup_cost(sort_grouped_input(plan) ? sort_grouped_input(plan)
+                                                         : plan->children[0]);
         return plan->sort.has_sorted_arms ? arms_cost(plan->children[0]) : plan->cost;
+    case PLAN_WINDOW:
+        return window_has_sorted_input(plan) ? startup_cost(plan->children[0]) : plan->cost;
     case PLAN_JOIN: break;
     default: return plan->children[0] ? plan->cost : 0;
     }
@@ -342,6 +347,8 @@ void estimate_node(Optimiser *o, Plan *plan)
         if (child->kind != PLAN_VIRTUAL ||
             child->virtual_table.key == NULL) /* else few rows come */
             plan->cost += child->rows_estimate * COST_CONDITION * plan->filter.conditions.count;
+        plan->cost +=
+            child->rows_estimate * conditions_routines_cost(o, &plan->filter.conditions, NULL);
         plan->rows_estimate *= selectivity_of_list(o, &plan->filter.conditions);
         plan->rows_estimate *= test_error(o, &plan->filter.conditions);
         plan->rows_estimate = MAX(plan->rows_estimate, 1);
@@ -351,11 +358,13 @@ void estimate_node(Optimiser *o, Plan *plan)
     case PLAN_AGGREGATE: estimate_aggregate(o, plan); break;
     case PLAN_DISTINCT: estimate_distinct(o, plan); break;
     case PLAN_SORT:
-        plan->cost += plan->rows_estimate * COST_SORT_ROW * log2(plan->rows_estimate + 2);
+        if (!sort_only_declares_order(plan))
+            plan->cost += plan->rows_estimate * COST_SORT_ROW * log2(plan->rows_estimate + 2);
         estimate_limit(plan, plan->sort.limit);
         break;
     case PLAN_WINDOW:
-        plan->cost += plan->rows_estimate * COST_SORT_ROW * log2(plan->rows_estimate + 2);
+        if (!window_has_sorted_input(plan))
+            plan->cost += plan->rows_estimate * COST_SORT_ROW * log2(plan->rows_estimate + 2);
         plan->cost += plan->rows_estimate * COST_CONDITION * plan->window.calls.count;
         break;
     case PLAN_LIMIT: estimate_limit(plan, plan->limit.limit); break;

@@ -12,6 +12,7 @@
 
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
+#include "sql/plan/sorted_input.h"
 #include "sql/plan/term_plan.h"
 #include "sql/plan/traits.h"
 
@@ -120,20 +121,42 @@ static bool stands_alone(const Plan *plan)
     if (plan == NULL)
         return true;
     if (plan->kind == PLAN_EXCHANGE || plan->kind == PLAN_MODIFY || plan->kind == PLAN_LOCK_ROWS ||
+        sort_only_declares_order(plan) ||
         (plan->kind == PLAN_SETOP && (plan->setop.op == SETOP_HEAD || plan->setop.is_merged)) ||
         (plan->kind == PLAN_SCAN && plan->scan.terms && plan->scan.terms->nearest))
         return false;
     return stands_alone(plan->children[0]) && stands_alone(plan->children[1]);
 }
 
-/* The executor reads an invariant to its end, and drops its errors. That must not be noticed. */
-static bool can_keep(const Walk *walk, const Plan *plan)
+/* Whether it gives the same rows each time, and has no effects. */
+static bool is_repeatable(const Walk *walk, const Plan *plan)
 {
-    if (!stands_alone(plan) || plan_is_volatile(plan) ||
-        (walk->o->may_change_settings && plan_reads_settings(plan)))
+    return stands_alone(plan) && !plan_is_volatile(plan) &&
+           !(walk->o->may_change_settings && plan_reads_settings(plan)) &&
+           !plan_traits(plan).has_virtual_table;
+}
+
+static void note_routine(void *found, Expr **expr)
+{
+    *(bool *)found |= expr_traits(*expr).has_routine;
+}
+
+/* Whether a run that ends at its first row could spare calls of routines. */
+static bool calls_on_demand(Plan *plan)
+{
+    bool found = false;
+
+    if (plan == NULL || plan->kind == PLAN_AGGREGATE ||
+        (plan->kind == PLAN_SORT && !plan->sort.presorted && !plan->sort.has_sorted_arms))
         return false;
-    PlanTraits traits = plan_traits(plan);
-    return !traits.has_routine && !traits.has_virtual_table;
+    plan_each_expr(plan, note_routine, &found);
+    return found || calls_on_demand(plan->children[0]) || calls_on_demand(plan->children[1]);
+}
+
+/* The executor reads an invariant to its end, and drops its errors. That must not be noticed. */
+static bool can_keep(const Walk *walk, Plan *plan)
+{
+    return is_repeatable(walk, plan) && !calls_on_demand(plan);
 }
 
 static double patience(const Walk *walk, double scans)
@@ -162,7 +185,8 @@ static void keep_rows(Walk *walk, Plan *plan)
 
 // --- hash joins ----------------------------------------------------------------------------------
 
-/* A kept table is shared, so a join that marks the rows of its build side cannot use it. */
+/* A kept table is shared, so a join that marks the rows of its build side cannot use it. A join may
+   read either side whole, so that side may call routines. */
 static bool keep_join_table(Walk *walk, Plan *plan, bool is_left)
 {
     const JoinPlan *join = &plan->join;
@@ -173,7 +197,7 @@ static bool keep_join_table(Walk *walk, Plan *plan, bool is_left)
     if (join->method != JOIN_HASH || join->dependent || keys->count == 0 ||
         join->type == JOIN_RIGHT || join->type == JOIN_FULL ||
         (is_left && (join->type != JOIN_INNER || join->keeps_order)) ||
-        (swaps_sides && plan_is_volatile(plan)) || !can_keep(walk, invariant))
+        (swaps_sides && plan_is_volatile(plan)) || !is_repeatable(walk, invariant))
         return false;
     for (uint32_t i = 0; i < keys->count; i++) {
         if (expr_varies_in(walk, plan, keys->data[i]) || expr_traits(keys->data[i]).has_routine ||
@@ -287,6 +311,14 @@ static Plan *with_conditions(Walk *walk, const Plan *node, ExprList conditions, 
     return varies(&s.found) ? NULL : copy;
 }
 
+/* Hashing groups costs little beside computing them again. */
+static double scans_before_build(const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+        plan = plan->children[0];
+    return plan->kind == PLAN_AGGREGATE ? 1 : SCANS_PER_BUILD;
+}
+
 /* The join has no left columns, so the conditions keep their slots. */
 static bool keep_lookup_table(Walk *walk, Plan *node, const ExprList *conditions)
 {
@@ -311,7 +343,7 @@ static bool keep_lookup_table(Walk *walk, Plan *node, const ExprList *conditions
                  (Fallback){.kind = FALLBACK_KEEP_TABLE,
                             .invariant = invariant,
                             .join = join,
-                            .patience = patience(walk, SCANS_PER_BUILD)});
+                            .patience = patience(walk, scans_before_build(invariant))});
     return true;
 }
 

@@ -192,16 +192,28 @@ static bool has_no_ties(Optimiser *o, const Plan *plan, const Goal *goal)
     return plan_is_unique(o, plan, &columns);
 }
 
+static double most_groups_ahead(const WindowPlan *window)
+{
+    double ahead = 0;
+
+    for (uint32_t i = 0; window->partition_count == 0 && i < window->calls.count; i++)
+        ahead = MAX(ahead, groups_ahead(window, i));
+    return ahead;
+}
+
+bool early_can_cut_window(const WindowPlan *window)
+{
+    return most_groups_ahead(window) <= GROUPS_AHEAD_MAX;
+}
+
 /* Keeps whole partitions, or the start of the only one. */
 static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
 {
     const WindowPlan *window = &plan->window;
     uint32_t usable = window->partition_count ? window->partition_count : window->keys_count;
     Goal below = *goal;
-    double ahead = 0;
+    double ahead = most_groups_ahead(window);
 
-    for (uint32_t i = 0; window->partition_count == 0 && i < window->calls.count; i++)
-        ahead = MAX(ahead, groups_ahead(window, i));
     if (ahead > GROUPS_AHEAD_MAX)
         return NULL;
     if (ahead > 0) {
@@ -393,6 +405,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     if (!goal.limit || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))
         return cost;
     if (plan->kind == PLAN_WINDOW) {
+        if (*slot != plan)
+            return cost;
         *slot = cut_by_window_order(o, plan, goal, cost);
         return *slot == plan ? cost : (*slot)->cost;
     }
@@ -446,7 +460,6 @@ void early_limit(Optimiser *o, Plan *limit)
     if (paths_are_off(o) || !count || (count->kind == EXPR_CONST && count->constant.is_null) ||
         one_time_is_gate(count))
         return;
-    early_defer_costly(o, &limit->children[0]);
     Goal goal = {.rows = wanted_rows(count, limit->limit.offset),
                  .needs_ties = limit->limit.with_ties,
                  .limit = early_rows_needed(o, limit->limit.limit, limit->limit.offset)};
@@ -459,7 +472,7 @@ void early_first_rows(Optimiser *o, Plan **slot, double rows)
 
     while (is_row_by_row(below))
         below = below->children[0];
-    if (is_plain_sort(below) && !paths_are_off(o))
+    if ((is_plain_sort(below) || below->kind == PLAN_WINDOW) && !paths_are_off(o))
         improve_below(o, slot, (Goal){.rows = rows});
 }
 

@@ -21,7 +21,8 @@ typedef struct Goal {
     bool is_in_union;      /* of an arm of a union that is cut arm by arm */
     bool keeps_unions;     /* a union is read in order or not at all, never cut arm by arm */
     bool is_hopeful;       /* for an attempt: only plans that stream, whatever they may cost */
-    bool may_merge;        /* the arms of a union, if they are few */
+    bool may_merge;        /* the arms of a union */
+    bool may_group;        /* in order, which is far slower than hashing if all are read */
     bool is_merged;        /* of a union right below another whose arms are merged */
     double rows;
     double share; /* of the plan's rows, ties apart */
@@ -60,18 +61,24 @@ void order_from_scan(Optimiser *o, Plan **slot);
 /* ordered_scan.c, ordered_join.c */
 Stream ordered_scan(Optimiser *o, const Plan *scan, const Goal *goal);
 Stream ordered_join(Optimiser *o, const Plan *plan, const Goal *goal);
+/* ordered_summary.c */
+Stream ordered_groups(Optimiser *o, const Plan *plan, const Goal *goal);
+Stream ordered_window(Optimiser *o, const Plan *plan, const Goal *goal);
 /* The expressions that the scan's filters restrict to one value. */
 ExprList ordered_fixed_exprs(Optimiser *o, const Plan *scan);
 
 /* early.c. Chooses the input of a LIMIT, and estimates it. */
 void early_limit(Optimiser *o, Plan *limit);
-/* The same for a sorted query without a LIMIT, of which so many rows are likely to be read. */
+/* The same for a sorted query or a window without a LIMIT, of which so many rows are likely to be
+ * read. */
 void early_first_rows(Optimiser *o, Plan **slot, double rows);
 /* The window node, with its input cut short if one of the conditions above it bounds a rank. */
 Plan *early_numbered(Optimiser *o, Plan *plan, const ExprList *conditions);
 /* Some of the plan's rows in any order, the wanted ones among them. NULL: there is no such plan. */
 Plan *early_cut(Optimiser *o, Plan *plan, const Goal *goal);
-/* The same, by cutting its input short. */
+/* Whether a bounded number of further rows decides the calls of a window's first rows. */
+bool early_can_cut_window(const WindowPlan *window);
+/* The same as early_cut, by cutting its input short. */
 Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal);
 /* Just the wanted rows, in order. NULL if the goal has no keys or needs ties. */
 Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal);
@@ -93,6 +100,11 @@ Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest);
 
 /* early_extreme.c. Reduces the input of min and max to rows from the ends of indexes. */
 void early_min_max(Optimiser *o, Plan *aggregate);
+/* For a probe of min and max that filters an index's order by outer values. If these do not come
+   soon, it takes the group from `whole`, which has all groups, by the probe's conditions. Returns
+   the probe itself if that does not apply or pay. */
+Plan *early_search_extremes(Optimiser *o, Plan *probe, const Plan *whole,
+                            const ExprList *conditions);
 
 /* early_attempt.c. As early_cut, for a goal that it did not serve. REQUIRES: nothing is volatile.
  */
@@ -102,8 +114,11 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal);
 bool early_is_guess(const Plan *stream);
 /* `few`, a cut of the plan. If it is such a guess, the plan takes over once it has read too far. */
 Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal);
-/* `slot` holds the input of a LIMIT. */
-void early_defer_costly(Optimiser *o, Plan **slot);
+/* `few` in an attempt that may read about so many rows in order; after that, `otherwise` gives the
+   same rows. It costs as much as its budget. NULL if they cannot be combined. */
+Plan *early_bound_search(Optimiser *o, Plan *few, double rows, Plan *otherwise);
+/* early_costly.c. Changes the input of a LIMIT, before it is unnested. */
+void early_defer_costly(Optimiser *o, Plan *limit);
 /* Whether a copy of the plan may run before it. */
 bool early_can_repeat(const Plan *plan);
 /* Extra cost of reading all the rows that a policy shows, which may be far more than estimated. */

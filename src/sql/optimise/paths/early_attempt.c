@@ -7,16 +7,21 @@
 // guess, it gets a budget too. See early.h.
 #include "sql/optimise/paths/early.h"
 
+#include "sql/optimise/access.h"
+#include "sql/optimise/condition_order.h"
 #include "sql/plan/effects.h"
 
 #include <math.h>
 
 /* Work is in the units of exec/budget.h. This many are about a seventh of a unit of cost. */
 #define WORK_PER_COST       5.0
-#define WORK_OF_ROW         100.0 /* from one relation, if no row is rejected */
-#define WORK_OF_SCAN        400.0 /* of starting one */
-#define WORK_PER_GUESS      25.0  /* about twice what a guessed unit of cost should take */
+#define WORK_OF_ROW         100.0  /* from one relation, if no row is rejected */
+#define WORK_OF_SCAN        400.0  /* of starting one */
+#define WORK_OF_BATCH       2048.0 /* which a scan in no order may read at once */
+#define WORK_PER_GUESS      25.0   /* about twice what a guessed unit of cost should take */
 #define WORK_MAX            1e8
+/* Of the rows, which an attempt may read to spare calls of routines. */
+#define ROUTINE_READ_SHARE  0.125
 /* Rows of shards reach the coordinator before they are filtered. */
 #define REMOTE_WORK_DIVISOR 4.0
 /* Under a policy, a dearer plan may gather far more rows from shards than it expects. */
@@ -38,6 +43,7 @@
 typedef struct Inventory {
     Optimiser *o;
     double scans, relations;
+    double routine_work; /* that an attempt may take because it could spare calls of routines */
     bool is_protected, is_remote, is_skewed;
 } Inventory;
 
@@ -51,13 +57,25 @@ static bool find_skewed(void *arg, Expr *expr)
     return true;
 }
 
+/* A budget does not count the calls, so it must end well before the order does. */
+static void note_routines(Inventory *all, const ExprList *conditions, double rows)
+{
+    double each = conditions_routines_cost(all->o, conditions, NULL) * WORK_PER_GUESS;
+
+    all->routine_work += rows * MIN(each, WORK_OF_ROW * ROUTINE_READ_SHARE);
+}
+
 static void take_inventory(Inventory *all, const Plan *plan)
 {
     all->relations += plan->kind == PLAN_JOIN;
     for (int i = 0; i < 2 && plan->children[i]; i++)
         take_inventory(all, plan->children[i]);
+    if (plan->kind == PLAN_FILTER)
+        note_routines(all, &plan->filter.conditions, plan->children[0]->rows_estimate);
     if (plan->kind != PLAN_SCAN)
         return;
+    if (all->o->statement->runs_routines && access_reads_all(all->o, plan))
+        note_routines(all, &plan->scan.filters, table_size(all->o, plan->scan.table)->rows);
     all->scans++;
     all->is_protected |= plan->scan.is_protected;
     all->is_remote |= relation_is_sharded(plan->scan.table->relation_id);
@@ -147,6 +165,7 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
     take_inventory(&all, plan);
     double least = least_work(&all, goal);
     double work = plan->cost * WORK_PER_COST / (all.is_remote ? REMOTE_WORK_DIVISOR : 1);
+    work = MAX(work, all.routine_work);
     if (all.is_remote && all.is_protected && plan->cost > REMOTE_DOUBT_COST)
         work = MAX(work, 2 * least);
     bool seems_cheap = work < least && !is_forced;
@@ -196,5 +215,19 @@ Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal)
     Plan *either = attempt_before(o, few, work, top ? top : plan);
     either->rows_estimate = few->rows_estimate;
     either->cost = few->cost;
+    return either;
+}
+
+Plan *early_bound_search(Optimiser *o, Plan *few, double rows, Plan *otherwise)
+{
+    Inventory all = {.o = o, .relations = 1};
+
+    take_inventory(&all, few);
+    if (all.is_remote || !early_can_repeat(few))
+        return NULL;
+    double work = least_work(&all, &(Goal){.rows = rows}) + WORK_OF_BATCH;
+    Plan *either = attempt_before(o, few, paths_are_forced(o) ? FORCED_WORK : work, otherwise);
+    either->rows_estimate = few->rows_estimate;
+    either->cost = work / WORK_PER_GUESS;
     return either;
 }

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Moves routines and predictions from below a sort to above it, where a LIMIT spares most calls.
-// The binder does so for a query's own select list; those here come from views and subqueries. See
+// Moves routines and predictions above the sorts, windows, filters and joins below a LIMIT, which
+// then spares most calls. The binder does so for a query's own select list; those here come from
+// views, subqueries and LATERAL items. A column moves only if none of those nodes reads it. See
 // early.h.
 #include "sql/optimise/paths/early.h"
 
+#include "sql/optimise/carry.h"
+#include "sql/optimise/one_time.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
 
@@ -62,7 +65,6 @@ static Plan *project_inputs(Optimiser *o, const Plan *project, const U64Map *cos
         rest->columns[rest->columns_count++] = *column;
         array_push(o->scope, &rest->project.exprs, plan_column_expr(o->scope, column));
     }
-    estimate_node(o, rest);
     return rest;
 }
 
@@ -91,7 +93,6 @@ static void take_over(Optimiser *o, Plan *project, const U64Map *costly)
                    expr_has_subquery(expr) ? expr : expr_substitute(o, expr, costly));
     }
     project->project.exprs = exprs;
-    estimate_node(o, project);
 }
 
 /* Gathers the costly expressions of a chain of projections in its top. */
@@ -112,33 +113,99 @@ static void raise_to(Optimiser *o, Plan *project)
     take_over(o, project, costly);
 }
 
-static void raise_over_sort(Optimiser *o, Plan **slot)
+/* Whether an expression over that child's rows has the same value above the node. */
+static bool can_pass(const Plan *plan, int child)
 {
-    Plan *sort = *slot, *project = sort->children[0];
-    IdSet keys = {0};
-
-    if (project->kind != PLAN_PROJECT || (plan_is_volatile(sort) && plan_may_change_settings(sort)))
-        return;
-    raise_to(o, project);
-    for (uint32_t i = 0; i < sort->sort.keys_count; i++) {
-        IdSet used = idset_of_expr(o->scope, sort->sort.keys[i].expr);
-        idset_union(o->scope, &keys, &used);
+    switch (plan->kind) {
+    case PLAN_PROJECT:
+    case PLAN_FILTER:
+    case PLAN_WINDOW: return child == 0;
+    case PLAN_SORT: return child == 0 && is_plain_sort(plan);
+    case PLAN_JOIN:
+        return plan->join.type == JOIN_INNER || (plan->join.type == JOIN_LEFT && !child);
+    default: return false;
     }
-    const U64Map *costly = costly_columns(o, project, &keys);
-    if (costly == NULL)
-        return;
-    *slot = project_all(o, sort);
-    sort->children[0] = project_inputs(o, project, costly);
-    sort->columns = sort->children[0]->columns;
-    sort->columns_count = sort->children[0]->columns_count;
-    estimate_node(o, sort);
-    take_over(o, *slot, costly);
 }
 
-void early_defer_costly(Optimiser *o, Plan **slot)
+static bool computes_costly(Optimiser *o, const Plan *plan)
 {
+    return (plan->kind == PLAN_PROJECT && costly_columns(o, plan, &(IdSet){0})) ||
+           (can_pass(plan, 0) && computes_costly(o, plan->children[0])) ||
+           (can_pass(plan, 1) && computes_costly(o, plan->children[1]));
+}
+
+typedef struct Needs {
+    Scope *scope;
+    IdSet columns;
+} Needs;
+
+static void add_needs(void *arg, Expr **expr)
+{
+    Needs *needs = arg;
+
+    idset_add_expr(needs->scope, &needs->columns, *expr);
+}
+
+/* The columns of the node's input that must be computed below it, if `needed` of its own must. */
+static IdSet needs_below(Optimiser *o, Plan *plan, const IdSet *needed)
+{
+    Needs needs = {.scope = o->scope};
+    ColumnList outer = {0};
+
+    if (plan->kind == PLAN_PROJECT) {
+        needs.columns = read_repeatedly(o, plan);
+        for (uint32_t i = 0; i < plan->columns_count; i++) {
+            Expr **expr = &plan->project.exprs.data[i];
+            if (idset_has(needed, plan->columns[i].id) || expr_is_volatile(*expr))
+                add_needs(&needs, expr);
+        }
+        return needs.columns;
+    }
+    idset_union(o->scope, &needs.columns, needed);
+    plan_each_expr(plan, add_needs, &needs);
+    if (plan->kind == PLAN_JOIN && plan->join.dependent)
+        plan_outer_columns(o->scope, plan->children[1], &outer);
+    for (uint32_t i = 0; i < outer.count; i++)
+        idset_add(o->scope, &needs.columns, outer.data[i]);
+    return needs.columns;
+}
+
+/* Gathers the costly columns other than `needed` in a projection at the plan's top. */
+static Plan *raise_in(Optimiser *o, Plan *plan, const IdSet *needed)
+{
+    Plan *top = plan->kind == PLAN_PROJECT ? plan : NULL;
+
+    if (!can_pass(plan, 0))
+        return plan;
+    IdSet below = needs_below(o, plan, needed);
+    for (int i = 0; i < 2 && can_pass(plan, i); i++) {
+        Plan *child = plan->children[i] = raise_in(o, plan->children[i], &below);
+        const U64Map *costly =
+            child->kind == PLAN_PROJECT ? costly_columns(o, child, &below) : NULL;
+        if (costly == NULL)
+            continue;
+        top = top ? top : project_all(o, plan);
+        plan->children[i] = project_inputs(o, child, costly);
+        if (top != plan)
+            plan_renew_columns(o, plan);
+        take_over(o, top, costly);
+    }
+    return top ? top : plan;
+}
+
+void early_defer_costly(Optimiser *o, Plan *limit)
+{
+    const Expr *count = limit->limit.limit;
+    Plan **slot = &limit->children[0];
+
+    if (paths_are_off(o) || !count || (count->kind == EXPR_CONST && count->constant.is_null) ||
+        one_time_is_gate(count))
+        return;
     while ((*slot)->kind == PLAN_PROJECT || (*slot)->kind == PLAN_LOCK_ROWS)
         slot = &(*slot)->children[0];
-    if (is_plain_sort(*slot))
-        raise_over_sort(o, slot);
+    if (!computes_costly(o, *slot) || (plan_is_volatile(*slot) && plan_may_change_settings(*slot)))
+        return;
+    *slot = raise_in(o, *slot, &(IdSet){0});
+    if (limit->children[0]->kind == PLAN_PROJECT && !node_is_volatile(limit->children[0]))
+        raise_to(o, limit->children[0]);
 }

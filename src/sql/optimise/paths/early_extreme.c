@@ -4,7 +4,13 @@
 // rows. See early.h.
 #include "sql/optimise/paths/early.h"
 
+#include "sql/optimise/carry.h"
 #include "sql/optimise/paths/probe.h"
+
+/* A search gives up after so many times the rows that should precede a value that exists. */
+#define SEARCH_FACTOR   4.0
+/* Of a probe that reads its whole group. Below it, a search is not worth its planning. */
+#define SEARCH_COST_MIN 200.0
 
 /* Filters, barriers and projections over tables whose access path is still open. */
 static bool is_open(const Plan *plan)
@@ -51,8 +57,17 @@ static bool is_fixed(Optimiser *o, const Plan *plan, Goal goal, const Expr **val
         return is_fixed(o, plan->children[0], order_goal_of_arm(o, &goal, plan, 0), value) &&
                is_fixed(o, plan->children[1], order_goal_of_arm(o, &goal, plan, 1), value);
     }
+    if (plan->kind == PLAN_JOIN) {
+        IdSet left = idset_of_plan(o->scope, plan->children[0]);
+        bool is_left = order_goal_within(o, &goal, &left).keys_count > 0;
+        return goal.keys[0].expr->kind == EXPR_COLUMN && !join_side_is_optional(plan, !is_left) &&
+               (is_left || (plan->join.type == JOIN_INNER && !plan->join.dependent)) &&
+               is_fixed(o, plan->children[!is_left], goal, value);
+    }
     if (plan->kind == PLAN_PROJECT)
         goal = order_goal_below(o, &goal, plan, &plan->project.exprs);
+    else if (plan->kind != PLAN_FILTER && plan->kind != PLAN_LIMIT && plan->kind != PLAN_SCAN)
+        return false;
     if (plan->kind != PLAN_SCAN)
         return is_fixed(o, plan->children[0], goal, value);
     ExprList fixed = ordered_fixed_exprs(o, plan);
@@ -75,18 +90,28 @@ static bool has_one_group(Optimiser *o, const Plan *aggregate)
     return aggregate->aggregate.sets_count == 0;
 }
 
-static Plan *first_by(Optimiser *o, Plan *input, Expr *value, bool is_max)
+typedef struct Extremes {
+    Optimiser *o;
+    bool is_hopeful;  /* as in Goal */
+    bool skips_nulls; /* some call's argument may be NULL */
+} Extremes;
+
+static Plan *first_by(const Extremes *e, Plan *input, Expr *value, bool is_max)
 {
+    Optimiser *o = e->o;
     SortKey key = {value, is_max, is_max};
     Expr *one = expr_const(o->scope, &(Datum){.type = sql_type(OID_INT8), .int64 = 1});
+    Goal goal = {
+        .keys = &key, .keys_count = 1, .is_hopeful = e->is_hopeful, .rows = 1, .limit = one};
 
-    return early_cut(o, input, &(Goal){.keys = &key, .keys_count = 1, .rows = 1, .limit = one});
+    return early_cut(o, input, &goal);
 }
 
 /* Only the original of a join can be put in another order, so the copy is made afterwards. */
-static Plan *first_of_joined(Optimiser *o, Plan *input, Expr *value, bool is_max)
+static Plan *first_of_joined(const Extremes *e, Plan *input, Expr *value, bool is_max)
 {
-    Plan *few = first_by(o, input, value, is_max);
+    Optimiser *o = e->o;
+    Plan *few = first_by(e, input, value, is_max);
 
     if (few == NULL)
         return NULL;
@@ -97,8 +122,9 @@ static Plan *first_of_joined(Optimiser *o, Plan *input, Expr *value, bool is_max
 }
 
 /* A few of the input's rows, with columns of their own, that include the call's extreme. */
-static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call, bool *skips_nulls)
+static Plan *extreme_rows(Extremes *e, const Plan *aggregate, const Expr *call)
 {
+    Optimiser *o = e->o;
     bool is_max = call->agg.info->known == AGG_MAX;
 
     if ((!is_max && call->agg.info->known != AGG_MIN) || call->agg.info->is_routine ||
@@ -109,20 +135,20 @@ static Plan *extreme_rows(Optimiser *o, const Plan *aggregate, const Expr *call,
     test->args[0] = call->args[0];
     Plan *input = aggregate->children[0];
     bool may_be_null = !expr_is_not_null(input, call->args[0]);
-    *skips_nulls |= may_be_null;
+    e->skips_nulls |= may_be_null;
     if (expr_has_subquery(test))
         return NULL;
     Plan *filter = plan_over(o->scope, PLAN_FILTER, input);
     array_push(o->scope, &filter->filter.conditions, test);
     if (!is_open(input)) {
         estimate_node(o, filter);
-        return first_of_joined(o, may_be_null ? filter : input, call->args[0], is_max);
+        return first_of_joined(e, may_be_null ? filter : input, call->args[0], is_max);
     }
     filter = plan_clone(o, filter, NULL);
     origins_note(o, filter);
     Expr *value = filter->filter.conditions.data[0]->args[0];
     input = may_be_null ? probe_plan(o, filter, &(ExprList){0}) : filter->children[0];
-    return input ? first_by(o, input, value, is_max) : NULL;
+    return input ? first_by(e, input, value, is_max) : NULL;
 }
 
 static Plan *append_rows(Optimiser *o, Plan *before, Plan *rows)
@@ -137,33 +163,105 @@ static Plan *append_rows(Optimiser *o, Plan *before, Plan *rows)
     return all;
 }
 
-void early_min_max(Optimiser *o, Plan *aggregate)
+/* A few rows, in the columns of the aggregate's input, that give it the same result. NULL: there is
+   no such plan. */
+static Plan *reduced_input(Optimiser *o, const Plan *aggregate, bool is_hopeful)
 {
     Plan *input = aggregate->children[0], *all = NULL;
     const ExprList *calls = &aggregate->aggregate.aggs;
-    bool skips_nulls = false;
-    bool suits =
-        is_open(input) || (aggregate->aggregate.groups.count == 0 && is_joined_with_policy(input));
+    Extremes e = {.o = o, .is_hopeful = is_hopeful};
 
-    if (paths_are_off(o) || !suits || !has_one_group(o, aggregate) || plan_is_volatile(aggregate))
-        return;
+    if (paths_are_off(o) || !(is_open(input) || is_joined_with_policy(input)) ||
+        !has_one_group(o, aggregate) || plan_is_volatile(aggregate))
+        return NULL;
     for (uint32_t i = 0; i < calls->count; i++) {
-        Plan *rows = extreme_rows(o, aggregate, calls->data[i], &skips_nulls);
+        Plan *rows = extreme_rows(&e, aggregate, calls->data[i]);
         if (rows == NULL)
-            return;
+            return NULL;
         all = append_rows(o, all, rows);
     }
-    if (skips_nulls && aggregate->aggregate.groups.count) { /* the group may have only NULLs */
+    if (e.skips_nulls && aggregate->aggregate.groups.count) { /* the group may have only NULLs */
         Plan *any = early_first_row(o, plan_clone(o, input, NULL));
         origins_note(o, any);
         early_limit(o, any);
         all = append_rows(o, all, any);
     }
-    if (all == NULL || (all->cost >= input->cost && !paths_are_forced(o)))
-        return;
-    aggregate->children[0] = plan_over(o->scope, PLAN_PROJECT, all);
-    aggregate->children[0]->columns = input->columns;
+    if (all == NULL)
+        return NULL;
+    Plan *project = plan_over(o->scope, PLAN_PROJECT, all);
+    project->columns = input->columns;
     for (uint32_t i = 0; i < all->columns_count; i++)
-        array_push(o->scope, &aggregate->children[0]->project.exprs,
-                   plan_column_expr(o->scope, &all->columns[i]));
+        array_push(o->scope, &project->project.exprs, plan_column_expr(o->scope, &all->columns[i]));
+    return project;
+}
+
+void early_min_max(Optimiser *o, Plan *aggregate)
+{
+    Plan *few = reduced_input(o, aggregate, false);
+
+    if (few && (few->cost < aggregate->children[0]->cost || paths_are_forced(o)))
+        aggregate->children[0] = few;
+}
+
+// --- searching an order for outer values ---
+
+/* The rows that precede the first match, if the outer values exist. Only the ordered scans count
+   that compare a column with an outer value in a filter; 0 if there is none. */
+static double rows_searched(Optimiser *o, const Plan *plan)
+{
+    double values = 0, share = 1;
+    Expr *inner, *outer;
+
+    if (plan == NULL)
+        return 0;
+    if (plan->kind != PLAN_SCAN)
+        return rows_searched(o, plan->children[0]) + rows_searched(o, plan->children[1]);
+    IdSet own = idset_of_plan(o->scope, plan);
+    for (uint32_t i = 0; plan->scan.is_ordered && i < plan->scan.filters.count; i++) {
+        const Expr *filter = plan->scan.filters.data[i];
+        IdSet used = idset_of_expr(o->scope, filter);
+        if (!idset_within(&used, &own) && condition_separates(o, filter, &own, &inner, &outer))
+            values =
+                MAX(values, 1) * expr_distinct(o, inner, table_size(o, plan->scan.table)->rows);
+        else
+            share *= selectivity_of(o, filter);
+    }
+    return values / share;
+}
+
+/* The probe with its aggregate's input read in the order of an index; NULL if it cannot be. */
+static Plan *with_search(Optimiser *o, Plan *probe)
+{
+    if (probe->kind == PLAN_PROJECT || probe->kind == PLAN_FILTER)
+        return order_rebuild(o, probe, with_search(o, probe->children[0]));
+    if (probe->kind != PLAN_AGGREGATE || probe->aggregate.groups.count == 0)
+        return NULL;
+    if (probe->cost < SEARCH_COST_MIN && !paths_are_forced(o))
+        return NULL;
+    return order_rebuild(o, probe, reduced_input(o, probe, true));
+}
+
+static bool is_grouped(const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+        plan = plan->children[0];
+    return plan->kind == PLAN_AGGREGATE && plan->aggregate.groups.count > 0;
+}
+
+Plan *early_search_extremes(Optimiser *o, Plan *probe, const Plan *whole,
+                            const ExprList *conditions)
+{
+    if (!is_grouped(probe))
+        return probe;
+    /* Without a bound, it would read the whole index for a value that does not exist. */
+    Plan *search = rows_searched(o, probe) > 0 ? probe : with_search(o, probe);
+    double rows = rows_searched(o, search);
+    if (rows == 0)
+        return probe;
+    Plan *otherwise = plan_filter(o->scope, plan_copy(o, whole), conditions);
+    estimate_node(o, otherwise);
+    Plan *either = early_bound_search(o, search, rows * SEARCH_FACTOR, otherwise);
+    if (either == NULL)
+        return probe;
+    return search == probe || either->cost < probe->cost || paths_are_forced(o) ? either : probe;
 }

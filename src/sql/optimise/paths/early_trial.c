@@ -26,6 +26,8 @@
 /* Of the rows. Each partition gives as many as the head has. */
 #define HEAD_READ_SHARE_MAX  0.025
 #define HEAD_COST_SHARE_MAX  0.5
+/* A head that streams takes time only as far as it is read, so it may cost more than the rest. */
+#define STREAM_COST_FACTOR   2.5
 /* For rows that others have locked. Tests have few rows, and should read beyond the head. */
 #define HEAD_SPARE_ROWS      32.0
 #define HEAD_FORCED_ROWS     2.0
@@ -217,6 +219,52 @@ static bool has_immutable_keys(Optimiser *o, const Plan *plan, Goal goal)
     return is_immutable;
 }
 
+static bool has_groups(const Plan *plan)
+{
+    return plan && (plan->kind == PLAN_AGGREGATE || has_groups(plan->children[0]) ||
+                    has_groups(plan->children[1]));
+}
+
+/* The sort's rows from groups that are computed in order. It sets the goal to the rows after which
+   hashing all groups is faster. NULL if that does not pay. */
+static Plan *stream_of_groups(Optimiser *o, Plan *sort, double rows, Goal *goal, double *cost)
+{
+    Goal first = *goal;
+    double all = MAX(sort->rows_estimate, 1);
+
+    first.needs_ties = false;
+    first.needs_all_keys = first.may_group = true;
+    first.rows = rows;
+    first.share = MIN(rows / all, 1);
+    Stream stream = order_stream(o, sort->children[0], &first);
+    if (stream.plan == NULL || early_is_guess(stream.plan) ||
+        (order_stream_cost(&stream) > sort->cost && !paths_are_forced(o)))
+        return NULL;
+    double share = MIN(sort->cost * STREAM_COST_FACTOR / MAX(stream.plan->cost, 1), 1);
+    want_rows(o, sort, paths_are_forced(o) ? rows : ceil(MAX(all * share, rows)), goal);
+    *cost = order_stream_cost(&stream);
+    return stream.plan;
+}
+
+/* The sort over a cut of its input. It sets the goal to the rows that are sure to be there. */
+static Plan *sort_of_cut(Optimiser *o, Plan *sort, double rows, Goal *goal, double *cost)
+{
+    bool is_forced = paths_are_forced(o);
+    Plan *input = sort->children[0];
+    uint32_t scans = early_count_scans(sort);
+
+    if (!is_forced && scans >= SCANS_MANY)
+        rows = MIN(rows, ceil(MAX(sort->rows_estimate, 1) * HEAD_READ_SHARE_MAX / scans));
+    want_rows(o, input, rows, goal);
+    Plan *few = early_cut(o, input, goal);
+    if (few == NULL || (few->cost > sort->cost * HEAD_COST_SHARE_MAX && !is_forced))
+        few = early_add_attempt(o, input, goal);
+    few = order_rebuild(o, sort, few);
+    if (few)
+        *cost = few->cost;
+    return few;
+}
+
 /* The head has all ties of its last row, so the rest is what comes after that row's keys. */
 Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
 {
@@ -227,25 +275,19 @@ Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
     if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
         !suits_copy(input, false) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
         return sort;
-    double rows_max =
-        ceil(MAX(sort->rows_estimate, 1) * HEAD_READ_SHARE_MAX / early_count_scans(sort));
     IdSet columns = idset_of_plan(o->scope, input);
     Goal first = order_goal_within(o, &all, &columns);
     if (first.keys_count < all.keys_count)
         return sort;
     rows = is_forced ? HEAD_FORCED_ROWS : rows + HEAD_SPARE_ROWS;
-    want_rows(o, input,
-              is_forced || early_count_scans(sort) < SCANS_MANY ? rows : MIN(rows, rows_max),
-              &first);
-    Plan *few = early_cut(o, input, &first);
-    if (few == NULL || (few->cost > sort->cost * HEAD_COST_SHARE_MAX && !is_forced))
-        few = early_add_attempt(o, input, &first);
+    Plan *few = has_groups(input) ? stream_of_groups(o, sort, rows, &first, cost) : NULL;
+    if (few == NULL)
+        few = sort_of_cut(o, sort, rows, &first, cost);
     if (few == NULL)
         return sort;
-    few = copy_with_goal(o, order_rebuild(o, sort, few), &first);
+    few = copy_with_goal(o, few, &first);
     Plan *top = limit_with_ties(
         o, early_try_before(o, SETOP_HEAD, limit_with_ties(o, few, &first), sort), &all);
     top->limit.drops_repeats = true;
-    *cost = few->cost;
     return top;
 }

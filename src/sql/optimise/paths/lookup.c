@@ -191,6 +191,8 @@ static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
     if (probe->plan && probe->plan->kind == PLAN_LIMIT && needs_one_match(rel->op))
         probe->plan->cost =
             MAX(probe->plan->cost, MISS_SHARE * miss_cost(o, probe->plan->children[0]));
+    else if (probe->plan && conditions->count)
+        probe->plan = early_search_extremes(o, probe->plan, rel->plan, conditions);
     return probe->plan;
 }
 
@@ -227,7 +229,10 @@ void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *righ
     if (node.probe == NULL || probe_cost(node.probe) > cost_max)
         return;
     node.cost = left->cost + left->rows * probe_cost(node.probe) * PROBE_RISK;
-    if (best->left && left->left && left->rows < DOUBTED_RUNS && !paths_are_forced(o))
+    /* A search that gives up computes the whole relation once. */
+    bool is_bounded = node.probe->kind == PLAN_SETOP && node.probe->setop.op == SETOP_ATTEMPT;
+    if (!is_bounded && best->left && left->left && left->rows < DOUBTED_RUNS &&
+        !paths_are_forced(o))
         node.cost += (DOUBTED_RUNS - left->rows) * whole_reads_cost(o, node.probe);
     graph_offer(best, node);
 }

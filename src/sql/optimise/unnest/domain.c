@@ -141,6 +141,71 @@ static Expr *same_value(Optimiser *o, Expr *left, Expr *right)
     return expr;
 }
 
+static bool gives_all(const Plan *plan, const ColumnList *columns)
+{
+    for (uint32_t i = 0; i < columns->count; i++) {
+        if (plan_column(plan, columns->data[i]) == NULL)
+            return false;
+    }
+    return true;
+}
+
+/* The filtered table from which the plan passes these columns on unchanged; NULL: there is none. */
+static const Plan *find_table(const Plan *plan, const ColumnList *columns)
+{
+    if (!gives_all(plan, columns))
+        return NULL;
+    if (is_cheap(plan))
+        return plan;
+    if (plan->kind == PLAN_FILTER || plan->kind == PLAN_PROJECT)
+        return find_table(plan->children[0], columns);
+    if (plan->kind != PLAN_JOIN || plan->join.type == JOIN_FULL)
+        return NULL;
+    const Plan *table = find_table(plan->children[0], columns);
+    if (table || plan->join.type != JOIN_INNER || plan->join.dependent)
+        return table;
+    return find_table(plan->children[1], columns);
+}
+
+/* An equality where it means the same, since more rewrites and indexes serve that. */
+static Expr *same_key(Optimiser *o, const Plan *table, Expr *key, Expr *value)
+{
+    const OperatorInfo *op = operator_exact("=", key->type.oid, key->type.oid);
+
+    if (op == NULL || op->means.compare != COMPARE_EQ || !expr_is_not_null(table, key))
+        return same_value(o, key, value);
+    Expr *equal = expr_new(o->scope, EXPR_FUNC, sql_type(OID_BOOL), 2);
+    equal->func.op = op;
+    equal->func.info = op->func;
+    equal->args[0] = value;
+    equal->args[1] = key;
+    return equal;
+}
+
+Plan *domain_from_table(Pull *p, const Plan *child, const Plan *plan, U64Map *ids, ExprList *same)
+{
+    Optimiser *o = p->o;
+    ColumnList columns = used_columns(p, plan);
+    const Plan *table = find_table(child, &columns);
+    U64Map *copied = u64map_new(o->scope);
+
+    /* Its conditions may rely on those of a join to keep other rows away. */
+    if (table == NULL || unnest_meets_other_settings(o, table) || guard_is_needed((Plan *)table))
+        return NULL;
+    Plan *source = plan_clone(o, table, copied);
+    Plan *domain = make_domain(o, source, copied, &columns, u64map_new(o->scope));
+    ExprList keys = domain_keys(o, table, NULL, &columns);
+    if (o->broken)
+        return NULL;
+    for (uint32_t i = 0; i < keys.count; i++) {
+        Expr *value = plan_column_expr(o->scope, &domain->columns[i]);
+        array_push(o->scope, same, same_key(o, table, keys.data[i], value));
+        if (i < columns.count)
+            u64map_put(ids, columns.data[i], (void *)(uintptr_t)domain->columns[i].id);
+    }
+    return domain;
+}
+
 Plan *domain_join(Pull *p, Plan *child, Plan *aggregate)
 {
     Optimiser *o = p->o;

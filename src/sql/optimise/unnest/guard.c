@@ -140,6 +140,21 @@ static void note_inner_partial(void *arg, Expr **expr)
     g->inner_partial |= needs_guard(*expr) && !expr_uses(g->o, *expr, &g->outer);
 }
 
+static void note_needs_guard(void *found, Expr **expr)
+{
+    *(bool *)found |= needs_guard(*expr);
+}
+
+bool guard_is_needed(Plan *plan)
+{
+    bool found = false;
+
+    if (plan == NULL)
+        return false;
+    plan_each_expr(plan, note_needs_guard, &found);
+    return found || guard_is_needed(plan->children[0]) || guard_is_needed(plan->children[1]);
+}
+
 /* A partial condition behind a correlated one must see only the rows that match. */
 static void guard_by_correlation(Guarding *g, ExprList *conditions)
 {

@@ -6,6 +6,7 @@
 // other scalar subquery is a single join, which fails on a second match. Uncorrelated subqueries
 // stay, but for IN: they are evaluated once. What cannot be unnested stays too: the executor runs
 // it row by row.
+#include "sql/optimise/paths/early.h"
 #include "sql/optimise/unnest/unnest_int.h"
 #include "sql/plan/row_order.h"
 
@@ -64,6 +65,15 @@ static bool free_plan(Unnest *u, Plan *plan, Plan **out, ExprList *conds)
     *out = pull_conditions(&p, plan);
     list_append(u->o->scope, conds, &p.conds);
     return true;
+}
+
+/* The same for the plan of EXISTS or IN, to which duplicates do not matter. */
+static bool free_test(Unnest *u, Plan *plan, Plan **out, ExprList *conds)
+{
+    if (free_plan(u, plan, out, conds))
+        return true;
+    *out = exists_within_free(u, plan, conds);
+    return *out != NULL;
 }
 
 static Plan *join_over(Unnest *u, JoinType type, Plan *right, const ExprList *conds)
@@ -166,7 +176,7 @@ static bool any_as_join(Unnest *u, Expr *subquery, bool negated)
 
     if (type == JOIN_ANTI && !all && !correlated && !certain && compares_equal(subquery))
         type = JOIN_ANTI_NULL;
-    if (!free_plan(u, subquery->subquery.plan, &right, &conds))
+    if (!free_test(u, subquery->subquery.plan, &right, &conds))
         return false;
     if (all)
         test = bool_test(u, test, negated ? IS_FALSE : IS_TRUE, !negated);
@@ -183,7 +193,7 @@ static bool exists_as_join(Unnest *u, Expr *subquery, bool negated)
     ExprList conds = {0};
 
     if (!is_correlated(u, subquery) ||
-        !free_plan(u, strip_for_exists(subquery->subquery.plan), &right, &conds))
+        !free_test(u, strip_for_exists(subquery->subquery.plan), &right, &conds))
         return false;
     join_over(u, negated ? JOIN_ANTI : JOIN_SEMI, right, &conds);
     return true;
@@ -226,7 +236,7 @@ Expr *unnest_exists_value(Unnest *u, Expr *subquery)
     ExprList conds = {0};
 
     if (!is_correlated(u, subquery) ||
-        !free_plan(u, strip_for_exists(subquery->subquery.plan), &right, &conds))
+        !free_test(u, strip_for_exists(subquery->subquery.plan), &right, &conds))
         return subquery;
     Plan *join = join_over(u, JOIN_MARK, right, &conds);
     idset_add(u->o->scope, &u->o->two_valued, join->join.mark);
@@ -247,7 +257,7 @@ Expr *unnest_any_value(Unnest *u, Expr *subquery, LiftMode mode)
         must_run_once(u, subquery) || unnest_prefers_set(u, subquery))
         return subquery;
     Expr *test = comparisons(u, subquery);
-    if (!free_plan(u, subquery->subquery.plan, &right, &conds))
+    if (!free_test(u, subquery->subquery.plan, &right, &conds))
         return subquery;
     expr_conjuncts(u->o->scope, test, &conds);
     Plan *join = join_over(u, JOIN_MARK, right, &conds);
@@ -466,6 +476,8 @@ static Status unnest_node(Optimiser *o, Plan **slot)
 
     if (plan->kind == PLAN_FILTER)
         guard_lateral(o, plan);
+    if (plan->kind == PLAN_LIMIT)
+        early_defer_costly(o, plan);
     for (int i = 0; i < 2 && plan->children[i]; i++) {
         o->page_rows = plan->kind == PLAN_PROJECT || plan->kind == PLAN_SORT ? page_rows : 0;
         if (plan->kind == PLAN_LIMIT)

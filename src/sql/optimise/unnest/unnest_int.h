@@ -43,6 +43,14 @@ typedef struct ScalarAggregate {
 bool domain_is_possible(Pull *p, const Plan *aggregate);
 /* The child, joined with the aggregate grouped by these values. */
 Plan *domain_join(Pull *p, Plan *child, Plan *aggregate);
+/* Distinct values of the outer columns that `plan` reads, from a copy of the one table in `child`
+   that has them all; NULL if there is none. They are a superset of the child's values. `ids` maps
+   each outer column to the domain's, and `same` gets the conditions that match the two. */
+Plan *domain_from_table(Pull *p, const Plan *child, const Plan *plan, U64Map *ids, ExprList *same);
+/* exists_within.c: for a plan whose conditions cannot be pulled, and whose duplicates do not
+   matter. Returns an uncorrelated one, and appends the conditions of the join with it. It may
+   put joins on u->child. NULL: the plan stays correlated. */
+Plan *exists_within_free(Unnest *u, Plan *plan, ExprList *conds);
 /* NULL: it is no aggregate without groups, or not freely correlated. */
 Expr *unnest_scalar_aggregate(Unnest *u, Expr *subquery);
 /* A LIMIT that takes away no row, or not the only one. */
@@ -51,6 +59,8 @@ bool unnest_limit_is_idle(const Plan *limit);
 LiftMode guard_argument(Optimiser *o, const Expr *expr, uint32_t at, LiftMode mode);
 /* Makes the subquery safe to evaluate for all rows at once; false if that cannot be done. */
 bool guard_subquery(Unnest *u, Expr *subquery, LiftMode mode);
+/* Whether the plan has a partial expression, which its correlation may be there to guard. */
+bool guard_is_needed(Plan *plan);
 /* Takes a partial result expression out of a scalar subquery's plan, to be evaluated for matched
    rows above the join. NULL if there is none. */
 Expr *guard_hoist_result(Optimiser *o, Plan **plan, ColumnId result);
