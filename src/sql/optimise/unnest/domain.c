@@ -5,6 +5,7 @@
 // whatever they are, and the aggregate is grouped by those values. The outer side is then needed
 // twice: a copy is read again where it is one table, else it is materialised as a common table.
 #include "sql/optimise/unnest/unnest_int.h"
+#include "sql/plan/traits.h"
 #include "types/blanks.h"
 #include "types/compare.h"
 
@@ -182,6 +183,15 @@ static Expr *same_key(Optimiser *o, const Plan *table, Expr *key, Expr *value)
     return equal;
 }
 
+/* Whether the subquery may meet the values of table rows that the outer side does not have. A
+   policy may be what rejects them, and a routine may fail for them or show them. */
+static bool may_meet_more_rows(const Plan *table, const Plan *subquery)
+{
+    while (table->children[0])
+        table = table->children[0];
+    return !table->scan.is_protected && !plan_traits(subquery).has_routine;
+}
+
 Plan *domain_from_table(Pull *p, const Plan *child, const Plan *plan, U64Map *ids, ExprList *same)
 {
     Optimiser *o = p->o;
@@ -189,8 +199,10 @@ Plan *domain_from_table(Pull *p, const Plan *child, const Plan *plan, U64Map *id
     const Plan *table = find_table(child, &columns);
     U64Map *copied = u64map_new(o->scope);
 
+    if (table == NULL || (table != child && !may_meet_more_rows(table, plan)))
+        return NULL;
     /* Its conditions may rely on those of a join to keep other rows away. */
-    if (table == NULL || unnest_meets_other_settings(o, table) || guard_is_needed((Plan *)table))
+    if (unnest_meets_other_settings(o, table) || guard_is_needed((Plan *)table))
         return NULL;
     Plan *source = plan_clone(o, table, copied);
     Plan *domain = make_domain(o, source, copied, &columns, u64map_new(o->scope));
