@@ -79,6 +79,9 @@ CALLS = [
      " ON event.id + 0 = r.id AND seen(n) WHERE r.id < 100) SELECT count(*) FROM r", 12 * ROWS),
     ("SELECT * FROM tiny, LATERAL (SELECT * FROM (SELECT kind, sum(counted(n)) s FROM event GROUP BY kind) g"
      " WHERE s > tiny.id ORDER BY kind LIMIT 1) l WHERE id < 50", 3 * ROWS),
+    ("SELECT (WITH p AS MATERIALIZED (SELECT price FROM priced) SELECT count(*) FROM p WHERE price > tiny.id)"
+     " + (WITH p AS MATERIALIZED (SELECT price FROM priced) SELECT price FROM p WHERE price > tiny.id LIMIT 1)"
+     " FROM tiny WHERE id < 50", 6 * ROWS),
 ]
 
 

@@ -109,6 +109,14 @@ def rows_read(peer: Any, text: str, table: str) -> int:
                if node.get("Relation Name") == table)
 
 
+def rows_read_in_little_memory(peer: Any) -> int:
+    peer.execute("SET work_mem = '64kB'")
+    rows = rows_read(peer, "SELECT (WITH s AS MATERIALIZED (SELECT k, md5(t) AS t FROM big)"
+                           " SELECT t FROM s WHERE k > tiny.id LIMIT 1) FROM tiny", "big")
+    peer.execute("RESET work_mem")
+    return rows
+
+
 def pairs_tested(peer: Any, condition: str) -> int:
     peer.execute("SELECT setval('calls', 1)")
     peer.execute(f"SELECT count(*) FROM few JOIN big ON counted(few.id, big.id) AND {condition}")
@@ -141,6 +149,7 @@ def main() -> bool:
         cases += [(text, rows_read(peer, text, table), most) for text, table, most in SPARED]
         cases += [(condition, pairs_tested(peer, condition), PAIRS_MAX) for condition in PAIRED]
         cases += [(text, most_starts(peer, text), STARTS_MAX) for text in WITHIN]
+        cases.append(("stored rows beyond work_mem", rows_read_in_little_memory(peer), SCANS_MAX * ROWS))
         cases.append((NESTED_IN, rows_read(peer, NESTED_IN, "huge"), SCANS_MAX * HUGE_ROWS))
         cases.append(("an underestimated index join", index_lookups(peer), 500))
         cases.append(("a shared join", shared_join_rows(peer), ROWS // 10))

@@ -65,7 +65,10 @@ static Invariant *invariant_new(const Query *query, const Query *owner, const Fa
     double rows = fallback->patience * MAX(source_rows(query, fallback->invariant), ROWS_READ_MIN);
 
     scope_set_pool(scope, query->env->memory);
-    scope_set_budget(scope, query->env->work_mem);
+    /* Stored rows are read in order, so they can go on in the pool's backing, as those of WITH do.
+     */
+    if (fallback->kind != FALLBACK_KEEP_ROWS || !query->env->temp_dir)
+        scope_set_budget(scope, query->env->work_mem);
     self->scope = scope;
     self->fallback = fallback;
     mutex_init(&self->lock);

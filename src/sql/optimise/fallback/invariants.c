@@ -10,6 +10,7 @@
 // See fallbacks.h.
 #include "sql/optimise/fallback/fallbacks.h"
 
+#include "sql/optimise/paced.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/row_order.h"
 #include "sql/plan/sorted_input.h"
@@ -141,16 +142,29 @@ static void note_routine(void *found, Expr **expr)
     *(bool *)found |= expr_traits(*expr).has_routine;
 }
 
+/* Whether the node reads all rows of that child before it gives one. */
+static bool reads_whole(const Plan *plan, int child)
+{
+    switch (plan->kind) {
+    case PLAN_AGGREGATE: return true;
+    case PLAN_SORT: return !plan->sort.presorted && !plan->sort.has_sorted_arms;
+    case PLAN_CTE: return child == 0 && !plan_is_paced(plan->children[0]);
+    case PLAN_JOIN:
+        return child == 1 && plan->join.method == JOIN_NESTED_LOOP && !plan->join.dependent;
+    default: return false;
+    }
+}
+
 /* Whether a run that ends at its first row could spare calls of routines. */
 static bool calls_on_demand(Plan *plan)
 {
     bool found = false;
 
-    if (plan == NULL || plan->kind == PLAN_AGGREGATE ||
-        (plan->kind == PLAN_SORT && !plan->sort.presorted && !plan->sort.has_sorted_arms))
-        return false;
-    plan_each_expr(plan, note_routine, &found);
-    return found || calls_on_demand(plan->children[0]) || calls_on_demand(plan->children[1]);
+    if (plan->children[1] || !plan->children[0] || !reads_whole(plan, 0))
+        plan_each_expr(plan, note_routine, &found);
+    for (int i = 0; i < 2 && plan->children[i] && !found; i++)
+        found = !reads_whole(plan, i) && calls_on_demand(plan->children[i]);
+    return found;
 }
 
 /* The executor reads an invariant to its end, and drops its errors. That must not be noticed. */
@@ -174,9 +188,11 @@ static bool only_reads(const Plan *plan)
     return plan->children[0] == NULL;
 }
 
-static void keep_rows(Walk *walk, Plan *plan)
+static void keep_rows(Walk *walk, Plan *parent, int at)
 {
-    if (can_keep(walk, plan))
+    Plan *plan = parent->children[at];
+
+    if (reads_whole(parent, at) ? is_repeatable(walk, plan) : can_keep(walk, plan))
         fallback_set(walk->o, plan,
                      (Fallback){.kind = FALLBACK_KEEP_ROWS,
                                 .invariant = plan,
@@ -365,7 +381,7 @@ static void keep_input(Walk *walk, Plan *plan, int at)
         break;
     case PLAN_CTE:
         if (at == 0)
-            keep_rows(walk, child);
+            keep_rows(walk, plan, at);
         return;
     case PLAN_SETOP:
     case PLAN_PROJECT:
@@ -375,7 +391,7 @@ static void keep_input(Walk *walk, Plan *plan, int at)
     default: return;
     }
     if (!only_reads(child))
-        keep_rows(walk, child);
+        keep_rows(walk, plan, at);
 }
 
 static Dependence visit_second_child(Walk *walk, Plan *plan)
