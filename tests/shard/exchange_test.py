@@ -139,6 +139,22 @@ def test_a_constant_that_is_never_needed_does_not_fail(server):
             expect_equal(wire.error_of(client.run(f"SELECT max(coalesce(x, {call})) FROM a")), code)
 
 
+def test_a_small_page_does_not_read_all_shards(server):
+    groups = "SELECT g, sum(k) FROM page GROUP BY g HAVING sum(k) % {} = 0 ORDER BY g LIMIT 3"
+    with connect(server) as client:
+        client.rows("""CREATE TABLE page (k int PRIMARY KEY, g int, parts int[]);
+            INSERT INTO page SELECT i, i / 2, ARRAY[i % 8000] FROM generate_series(2, 100001) i;
+            CREATE TABLE part (k int PRIMARY KEY) PARTITION BY RANGE (k)""")
+        for low in range(0, 8000, 1000):
+            client.rows(f"CREATE TABLE part{low} PARTITION OF part FOR VALUES FROM ({low}) TO ({low + 1000})")
+        client.rows("INSERT INTO part SELECT generate_series(0, 7999); CREATE INDEX ON page (g); ANALYZE page, part")
+        # Group g has the sum 4g + 1. Few are multiples of 1001, so that all groups must be computed.
+        expect_equal(client.rows(groups.format(3)), [["2", "9"], ["5", "21"], ["8", "33"]])
+        expect_equal(client.rows(groups.format(1001)), [["250", "1001"], ["1251", "5005"], ["2252", "9009"]])
+        for text in groups.format(3), "SELECT FROM page, unnest(parts) p JOIN part ON part.k = p LIMIT 1":
+            expect_equal(sum(node["Bytes Sent"] for node in exchanges(client, text)), 0)
+
+
 def test_a_lost_outbox_fails_the_statement(server):
     cluster = server.cluster
     with connect(server) as client:

@@ -280,6 +280,27 @@ static void distribute_subqueries(void *arg, Expr **expr)
     expr_walk(*expr, distribute_subquery, arg);
 }
 
+/* The LIMIT that tells whether a trial has enough rows stays with the node that asks. */
+static Plan **first_input(Plan *plan)
+{
+    Plan **slot = &plan->children[0];
+
+    if (plan->kind != PLAN_SETOP || plan->setop.op != SETOP_ENOUGH)
+        return slot;
+    while ((*slot)->kind == PLAN_PROJECT)
+        slot = &(*slot)->children[0];
+    return &(*slot)->children[0];
+}
+
+/* Of a join that works row by row below a small LIMIT. A fragment would send all its left rows. */
+static bool reads_few_rows_by_row(const Plan *plan)
+{
+    const Plan *left = plan->children[0];
+
+    return plan->kind == PLAN_JOIN && left->kind == PLAN_SCAN && left->scan.stops_early &&
+           left->scan.filters.count == 0;
+}
+
 Spread distribute_plan(Optimiser *o, Plan **slot)
 {
     if ((*slot)->kind == PLAN_EXCHANGE)
@@ -294,8 +315,8 @@ Spread distribute_plan(Optimiser *o, Plan **slot)
         return distribute_join(o, plan);
     if (plan->children[0] && !plan->children[1])
         return distribute_above(o, slot);
-    if (plan->children[0])
-        distribute(o, &plan->children[0]);
+    if (plan->children[0] && !reads_few_rows_by_row(plan))
+        distribute(o, first_input(plan));
     if (plan->children[1] && plan->kind != PLAN_JOIN && plan->kind != PLAN_RECURSIVE)
         distribute(o, &plan->children[1]);
     return (Spread){0};

@@ -7,6 +7,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/one_time.h"
 
+#include "sql/optimise/access.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/join_order.h"
 #include "sql/plan/effects.h"
@@ -20,6 +21,8 @@
 #define COST_PARTITIONS_FEW 100.0 /* cheaper than planning each partition again */
 #define COST_TRIVIAL        10.0  /* cheaper than planning it again */
 #define COST_WORTH_CHUNKS   200.0
+#define COST_GATHER         200.0 /* a round trip */
+#define COST_GATHERED_ROW   0.1
 #define GROUPS_AHEAD_MAX    1e6
 
 static Expr *bigint(Optimiser *o, int64_t value)
@@ -361,6 +364,26 @@ static bool is_blind(const Plan *plan)
     return plan->kind == PLAN_SCAN && plan->scan.is_protected && plan->scan.filters.count > 1;
 }
 
+static bool joins_by_row(const Plan *plan)
+{
+    return plan && ((plan->kind == PLAN_JOIN && plan->join.dependent) ||
+                    joins_by_row(plan->children[0]) || joins_by_row(plan->children[1]));
+}
+
+/* Of bringing the sharded tables that the plan reads whole to the coordinator. */
+static double gather_cost(Optimiser *o, const Plan *plan)
+{
+    if (plan == NULL)
+        return 0;
+    if (plan->kind != PLAN_SCAN)
+        return gather_cost(o, plan->children[0]) + (plan->kind == PLAN_JOIN && plan->join.dependent
+                                                        ? 0
+                                                        : gather_cost(o, plan->children[1]));
+    if (!relation_is_sharded(plan->scan.table->relation_id) || !access_reads_all(o, plan))
+        return 0;
+    return COST_GATHER + plan->rows_estimate * COST_GATHERED_ROW;
+}
+
 /* Improves the plan in the slot, and returns the cost of its wanted rows. */
 static double improve(Optimiser *o, Plan **slot, Goal goal)
 {
@@ -370,6 +393,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
 
     goal.share = MIN(goal.rows / MAX(input->rows_estimate, 1), 1);
     double cost = input == plan ? estimate_partial_cost(plan, goal.share) : sorted_cost(input);
+    if (joins_by_row(input)) /* no shard can run such a join */
+        cost += gather_cost(o, input);
     if (is_plain_sort(sort)) {
         goal.keys = sort->sort.keys;
         goal.keys_count = sort->sort.keys_count;

@@ -38,7 +38,7 @@ static void note_mutable(void *found, Expr **expr)
 }
 
 /* Below a join, keys are not traced to their columns: no column may be mutable. Rows that a LIMIT
-   or DISTINCT ON picks could differ between the copies. Shards are divided among nodes later. */
+   or DISTINCT ON picks could differ between the copies. */
 static bool suits_copy(Plan *plan, bool is_joined)
 {
     bool is_mutable = false;
@@ -46,7 +46,7 @@ static bool suits_copy(Plan *plan, bool is_joined)
     if (plan == NULL)
         return true;
     switch (plan->kind) {
-    case PLAN_SCAN: return !relation_is_sharded(plan->scan.table->relation_id);
+    case PLAN_SCAN: return true;
     case PLAN_JOIN: is_joined = true; break;
     case PLAN_FILTER: break;
     case PLAN_SETOP: is_mutable = !plan->setop.of_partitions; break;
@@ -61,6 +61,13 @@ static bool suits_copy(Plan *plan, bool is_joined)
     }
     return !is_mutable && suits_copy(plan->children[0], is_joined) &&
            suits_copy(plan->children[1], is_joined);
+}
+
+static bool reads_shards(const Plan *plan)
+{
+    if (plan && plan->kind == PLAN_SCAN)
+        return relation_is_sharded(plan->scan.table->relation_id);
+    return plan && (reads_shards(plan->children[0]) || reads_shards(plan->children[1]));
 }
 
 uint32_t early_count_scans(const Plan *plan)
@@ -147,6 +154,17 @@ Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest)
     return either;
 }
 
+/* With a LIMIT of its own, each shard sends only its first rows. */
+static Plan *first_rows_of(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    if (goal->keys_count)
+        return early_cut_by_sort(o, plan, goal);
+    Plan *limit = plan_over(o->scope, PLAN_LIMIT, plan);
+    limit->limit.limit = goal->limit;
+    estimate_node(o, limit);
+    return limit;
+}
+
 /* Partitions take long to plan, so they get one trial, of a middle size if that is cheap. */
 static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
 {
@@ -168,6 +186,8 @@ static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
         /* Tests have few rows, and their trials should fail too. */
         factor = is_forced ? NEXT_FACTOR_MIN : MIN(budget / trial->cost, NEXT_FACTOR_MAX);
     }
+    if (count > 0 && reads_shards(filter))
+        all = first_rows_of(o, filter, goal);
     while (count > 0)
         all = early_try_before(o, SETOP_ENOUGH, trials[--count], all);
     return all;
@@ -273,7 +293,8 @@ Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
     Plan *input = sort->children[0];
 
     if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
-        !suits_copy(input, false) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
+        !suits_copy(input, false) || reads_shards(input) || plan_is_volatile(sort) ||
+        !has_immutable_keys(o, sort, all))
         return sort;
     IdSet columns = idset_of_plan(o->scope, input);
     Goal first = order_goal_within(o, &all, &columns);

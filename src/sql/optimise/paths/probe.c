@@ -73,7 +73,8 @@ static double remote_cost(const Plan *plan)
         return 0;
     if (plan->kind == PLAN_SCAN)
         return relation_is_sharded(plan->scan.table->relation_id) ? COST_ROUND_TRIP : 0;
-    return remote_cost(plan->children[0]) + remote_cost(plan->children[1]);
+    double left = remote_cost(plan->children[0]), right = remote_cost(plan->children[1]);
+    return plan->kind == PLAN_SETOP && plan->setop.picks_one ? MAX(left, right) : left + right;
 }
 
 double probe_cost(const Plan *plan)
