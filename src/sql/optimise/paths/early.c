@@ -7,6 +7,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/one_time.h"
 
+#include "sql/optimise/access.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/join_order.h"
 #include "sql/plan/effects.h"
@@ -20,6 +21,8 @@
 #define COST_PARTITIONS_FEW 100.0 /* cheaper than planning each partition again */
 #define COST_TRIVIAL        10.0  /* cheaper than planning it again */
 #define COST_WORTH_CHUNKS   200.0
+#define COST_GATHER         200.0 /* a round trip */
+#define COST_GATHERED_ROW   0.1
 #define GROUPS_AHEAD_MAX    1e6
 
 static Expr *bigint(Optimiser *o, int64_t value)
@@ -192,16 +195,28 @@ static bool has_no_ties(Optimiser *o, const Plan *plan, const Goal *goal)
     return plan_is_unique(o, plan, &columns);
 }
 
+static double most_groups_ahead(const WindowPlan *window)
+{
+    double ahead = 0;
+
+    for (uint32_t i = 0; window->partition_count == 0 && i < window->calls.count; i++)
+        ahead = MAX(ahead, groups_ahead(window, i));
+    return ahead;
+}
+
+bool early_can_cut_window(const WindowPlan *window)
+{
+    return most_groups_ahead(window) <= GROUPS_AHEAD_MAX;
+}
+
 /* Keeps whole partitions, or the start of the only one. */
 static Plan *cut_window(Optimiser *o, const Plan *plan, const Goal *goal)
 {
     const WindowPlan *window = &plan->window;
     uint32_t usable = window->partition_count ? window->partition_count : window->keys_count;
     Goal below = *goal;
-    double ahead = 0;
+    double ahead = most_groups_ahead(window);
 
-    for (uint32_t i = 0; window->partition_count == 0 && i < window->calls.count; i++)
-        ahead = MAX(ahead, groups_ahead(window, i));
     if (ahead > GROUPS_AHEAD_MAX)
         return NULL;
     if (ahead > 0) {
@@ -349,6 +364,26 @@ static bool is_blind(const Plan *plan)
     return plan->kind == PLAN_SCAN && plan->scan.is_protected && plan->scan.filters.count > 1;
 }
 
+static bool joins_by_row(const Plan *plan)
+{
+    return plan && ((plan->kind == PLAN_JOIN && plan->join.dependent) ||
+                    joins_by_row(plan->children[0]) || joins_by_row(plan->children[1]));
+}
+
+/* Of bringing the sharded tables that the plan reads whole to the coordinator. */
+static double gather_cost(Optimiser *o, const Plan *plan)
+{
+    if (plan == NULL)
+        return 0;
+    if (plan->kind != PLAN_SCAN)
+        return gather_cost(o, plan->children[0]) + (plan->kind == PLAN_JOIN && plan->join.dependent
+                                                        ? 0
+                                                        : gather_cost(o, plan->children[1]));
+    if (!relation_is_sharded(plan->scan.table->relation_id) || !access_reads_all(o, plan))
+        return 0;
+    return COST_GATHER + plan->rows_estimate * COST_GATHERED_ROW;
+}
+
 /* Improves the plan in the slot, and returns the cost of its wanted rows. */
 static double improve(Optimiser *o, Plan **slot, Goal goal)
 {
@@ -358,6 +393,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
 
     goal.share = MIN(goal.rows / MAX(input->rows_estimate, 1), 1);
     double cost = input == plan ? estimate_partial_cost(plan, goal.share) : sorted_cost(input);
+    if (joins_by_row(input)) /* no shard can run such a join */
+        cost += gather_cost(o, input);
     if (is_plain_sort(sort)) {
         goal.keys = sort->sort.keys;
         goal.keys_count = sort->sort.keys_count;
@@ -393,6 +430,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
     if (!goal.limit || cost < COST_TRIVIAL || appends || plan_is_volatile(plan))
         return cost;
     if (plan->kind == PLAN_WINDOW) {
+        if (*slot != plan)
+            return cost;
         *slot = cut_by_window_order(o, plan, goal, cost);
         return *slot == plan ? cost : (*slot)->cost;
     }
@@ -446,7 +485,6 @@ void early_limit(Optimiser *o, Plan *limit)
     if (paths_are_off(o) || !count || (count->kind == EXPR_CONST && count->constant.is_null) ||
         one_time_is_gate(count))
         return;
-    early_defer_costly(o, &limit->children[0]);
     Goal goal = {.rows = wanted_rows(count, limit->limit.offset),
                  .needs_ties = limit->limit.with_ties,
                  .limit = early_rows_needed(o, limit->limit.limit, limit->limit.offset)};
@@ -459,7 +497,7 @@ void early_first_rows(Optimiser *o, Plan **slot, double rows)
 
     while (is_row_by_row(below))
         below = below->children[0];
-    if (is_plain_sort(below) && !paths_are_off(o))
+    if ((is_plain_sort(below) || below->kind == PLAN_WINDOW) && !paths_are_off(o))
         improve_below(o, slot, (Goal){.rows = rows});
 }
 
