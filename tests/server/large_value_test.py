@@ -6,6 +6,7 @@ import hashlib
 import os
 import random
 import tempfile
+from pathlib import Path
 
 from wire import Client, Server, expect, main
 
@@ -20,6 +21,10 @@ def written(client):
     before_flush = client.rows("SELECT log_bytes, memory_bytes FROM dbaspot.storage")[0]
     client.rows("CHECKPOINT")
     return [*map(int, before_flush), int(client.value("SELECT row_store_bytes FROM dbaspot.storage"))]
+
+
+def peak_bytes(server):
+    return int(Path(f"/proc/{server.process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) << 10
 
 
 def test_a_counter_does_not_rewrite_the_value(program):
@@ -38,6 +43,23 @@ def test_a_counter_does_not_rewrite_the_value(program):
             growth = [new - old for old, new in zip(before, written(c), strict=True)]
             expect(max(growth) < VALUE_BYTES / 2, f"after {step}: {growth}")
         expect(c.rows("SELECT n, md5(body) FROM t") == [["18", hashlib.md5(body).hexdigest()]], "wrong row")
+
+
+def test_a_slice_does_not_copy_the_value(program):
+    """The copies for one batch of look-ups would all exist at once."""
+    count, size = 100, 4 << 20
+    with Server(program, "--autovacuum", "off") as server, Client(server) as c:
+        c.rows("CREATE TABLE t (id int PRIMARY KEY, body text, raw bytea); INSERT INTO t SELECT generate_series(100, 20000)")
+        for key in range(3):
+            c.rows(f"INSERT INTO t VALUES ({key}, repeat('é{key:06}', {size // 8}), repeat('{key:04}', 10000)::bytea)")
+        c.rows(f"CREATE TABLE asked AS SELECT n, n % 3 AS id FROM generate_series(0, {count - 1}) n; ANALYZE asked, t (id)")
+        parts = "octet_length(body), substr(body, 72, 7), get_byte(raw, 39999)"
+        wanted = [[str(size), f"{n % 3:06}é", str(ord("0") + n % 3)] for n in range(count)]
+        expect(c.rows(f"SELECT {parts} FROM t WHERE id < 3 ORDER BY id") == wanted[:3], "a scan")
+        before = peak_bytes(server)
+        expect(c.rows(f"SELECT {parts} FROM asked JOIN t USING (id) ORDER BY n") == wanted, "look-ups")
+        grown = peak_bytes(server) - before
+        expect(grown < count * size / 8, f"the look-ups take {grown} more bytes")
 
 
 def test_vacuum_returns_the_space_of_deleted_values(program):

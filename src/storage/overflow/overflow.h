@@ -66,9 +66,23 @@ typedef struct OverflowReader {
 /* Replaces the stubs among the rows with ordinary rows, in `scope`. */
 Status overflow_expand(Ctx *ctx, Scope *scope, const OverflowReader *reader, const Str *keys,
                        Str *rows, uint32_t count);
+
+typedef struct OverflowStubs {
+    const Str *keys;
+    const Str *rows; /* stubs and ordinary rows */
+    uint32_t count;
+} OverflowStubs;
+
+/* Completes `batch`, which the reader's codec has decoded from the stripped rows: each placeholder
+   becomes a view of its value. A value in memory is not copied; others are read into `scope`.
+   Adds the values' sizes to *bytes. */
+Status overflow_attach(Ctx *ctx, Scope *scope, const OverflowReader *reader,
+                       const OverflowStubs *stubs, Batch *batch, size_t *bytes);
 /* Replaces the stubs with the rows that they contain, which have placeholders for large values. */
 Status overflow_strip(Ctx *ctx, Str *rows, uint32_t count);
-/* How many rows a scan should take after these, to bound the memory of expanding them. */
-uint32_t overflow_next_batch(const Str *rows, uint32_t count, uint32_t batch_rows);
+/* How many rows a scan should take after these and `attached_bytes` of their large values, to bound
+   the memory of a batch. */
+uint32_t overflow_next_batch(const Str *rows, uint32_t count, size_t attached_bytes,
+                             uint32_t batch_rows);
 
 #endif

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Expands stubs into ordinary rows with the values of the reader's snapshot. Also holds the filter
-// that spares relations without stubs all of this folder's work.
+// Expands stubs into ordinary rows with the values of the reader's snapshot, or attaches those
+// values to decoded rows. Also holds the filter that spares relations without stubs all of this
+// folder's work.
 #include "storage/overflow/stub.h"
 #include "storage/table/table_int.h"
 
@@ -90,6 +91,17 @@ done:
     return st;
 }
 
+static Status get_value(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const KeyPlace *row,
+                        uint32_t column_id, Str *out)
+{
+    Status st = overflow_get(ctx, scope, snapshot, overflow_place(scope, row, column_id), out);
+
+    if (st == OK && out->ptr == NULL)
+        return error_raise(ctx, E_DATA_CORRUPTED, "a large value of relation %u is missing",
+                           row->relation);
+    return st;
+}
+
 static Status expand(Ctx *ctx, Scope *scope, const OverflowReader *reader, Str key, Str *row)
 {
     Status st = OK;
@@ -107,9 +119,7 @@ static Status expand(Ctx *ctx, Scope *scope, const OverflowReader *reader, Str k
         Str *value = &values[stub_word(stub.slots, i)];
         if (!is_read(reader->codec, column_id))
             continue;
-        TRY(overflow_get(ctx, scratch, &snapshot, overflow_place(scratch, &at, column_id), value));
-        if (value->ptr == NULL)
-            FAIL(ctx, E_DATA_CORRUPTED, "a large value of relation %u is missing", at.relation);
+        TRY(get_value(ctx, scratch, &snapshot, &at, column_id, value));
         added += value->len;
     }
     *row = stub.row;
@@ -133,6 +143,46 @@ done:
     return st;
 }
 
+static Status attach_row(Ctx *ctx, Scope *scope, const OverflowReader *reader,
+                         const OverflowStubs *stubs, uint32_t row, Batch *batch, size_t *bytes)
+{
+    Status st = OK;
+    KeyPlace at = {reader->relation, stubs->keys[row]};
+    Snapshot snapshot = values_snapshot(reader->snapshot, &at);
+    Stub stub;
+
+    TRY(ctx_check_cancel(ctx));
+    TRY(stub_parse(ctx, stubs->rows[row], &stub));
+    for (uint32_t c = 0; c < row_codec_columns_count(reader->codec); c++) {
+        const RowColumn *column = row_codec_column(reader->codec, c);
+        Vector *values = &batch->columns[c];
+        Str value;
+
+        if (column->is_unread || !stub_lists(stub.columns, column->column_id))
+            continue;
+        if (values->phys != PHYS_STRING || values->form != VECTOR_FLAT)
+            FAIL(ctx, E_DATA_CORRUPTED, "malformed row in storage");
+        TRY(get_value(ctx, scope, &snapshot, &at, column->column_id, &value));
+        vector_flat(values, StrView)[row] = strview_make(value.ptr, value.len);
+        *bytes += value.len;
+    }
+done:
+    return st;
+}
+
+Status overflow_attach(Ctx *ctx, Scope *scope, const OverflowReader *reader,
+                       const OverflowStubs *stubs, Batch *batch, size_t *bytes)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; i < stubs->count; i++) {
+        if (overflow_is_stub(stubs->rows[i]))
+            TRY(attach_row(ctx, scope, reader, stubs, i, batch, bytes));
+    }
+done:
+    return st;
+}
+
 Status overflow_strip(Ctx *ctx, Str *rows, uint32_t count)
 {
     Status st = OK;
@@ -148,9 +198,10 @@ done:
     return st;
 }
 
-uint32_t overflow_next_batch(const Str *rows, uint32_t count, uint32_t batch_rows)
+uint32_t overflow_next_batch(const Str *rows, uint32_t count, size_t attached_bytes,
+                             uint32_t batch_rows)
 {
-    size_t bytes = 1;
+    size_t bytes = 1 + attached_bytes;
 
     for (uint32_t i = 0; i < count; i++)
         bytes += rows[i].len;

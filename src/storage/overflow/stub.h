@@ -30,6 +30,15 @@ static inline uint32_t stub_word(Str list, size_t at)
     return word;
 }
 
+static inline bool stub_lists(Str columns, uint32_t column_id)
+{
+    for (size_t i = 0; i < columns.len / sizeof column_id; i++) {
+        if (stub_word(columns, i) == column_id)
+            return true;
+    }
+    return false;
+}
+
 KeyPlace overflow_place(Scope *scope, const KeyPlace *row, uint32_t column_id);
 /* The entry's value; its ptr is NULL if there is none. */
 Status overflow_get(Ctx *ctx, Scope *scope, const Snapshot *snapshot, KeyPlace entry, Str *out);

@@ -13,15 +13,6 @@ typedef struct Change {
     Str directory; /* before the change */
 } Change;
 
-static bool lists(Str columns, uint32_t column_id)
-{
-    for (size_t i = 0; i < columns.len / sizeof column_id; i++) {
-        if (stub_word(columns, i) == column_id)
-            return true;
-    }
-    return false;
-}
-
 static Status get_entry(const Change *change, uint32_t column_id, Str *out)
 {
     return overflow_get(change->ctx, change->scope, &change->newest,
@@ -44,7 +35,7 @@ static Status store_value(const Change *change, uint32_t column_id, Str value)
     Status st = OK;
     Str old;
 
-    if (lists(change->directory, column_id)) {
+    if (stub_lists(change->directory, column_id)) {
         if (str_equal(value, OVERFLOW_PLACEHOLDER))
             return OK;
         TRY(get_entry(change, column_id, &old));
@@ -68,7 +59,7 @@ static Status store_values(const Change *change, const Stub *stub)
         TRY(store_value(change, stub_word(stub->columns, i), value));
     }
     for (size_t i = 0; i < change->directory.len / sizeof(uint32_t); i++) {
-        if (!lists(stub->columns, stub_word(change->directory, i)))
+        if (!stub_lists(stub->columns, stub_word(change->directory, i)))
             TRY(set_entry(change, stub_word(change->directory, i), STR("")));
     }
     if (!str_equal(stub->columns, change->directory))
@@ -131,7 +122,7 @@ static Status drop_unlisted(Ctx *ctx, Storage *storage, WriteSet *set, const Key
     Status st = get_entry(&change, OVERFLOW_DIRECTORY, &change.directory);
 
     for (size_t i = 0; st == OK && i < change.directory.len / sizeof(uint32_t); i++) {
-        if (!lists(columns, stub_word(change.directory, i)))
+        if (!stub_lists(columns, stub_word(change.directory, i)))
             st = set_entry(&change, stub_word(change.directory, i), STR(""));
     }
     storage_view_unpin(change.newest.view);

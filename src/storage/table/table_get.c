@@ -191,9 +191,9 @@ Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *a
         TRY(get_stored(ctx, scope, read, at, &newest, row, found));
     *file = newest.file;
 done:
-    if (st == OK && *found && overflow_is_stub(*row))
-        st = overflow_expand(ctx, scope, &(OverflowReader){snapshot, at->relation, read->codec},
-                             &at->key, row, 1);
+    if (st == OK && *found && !read->codec && overflow_is_stub(*row))
+        st = overflow_expand(ctx, scope, &(OverflowReader){snapshot, at->relation, NULL}, &at->key,
+                             row, 1);
     return st;
 }
 

@@ -4,6 +4,7 @@
 // as rows and decoded; the others are brought into the order of the row groups they belong to, so
 // that each group's chunks are pinned once, looked into, and their values put where they belong.
 // Few rows of a group whose chunks are not cached come from its row file instead. Any thread.
+#include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/storage_core.h"
 #include "storage/table/table_int.h"
@@ -20,6 +21,7 @@ typedef struct Wanted {
 
 typedef struct Fetch {
     Scope *scope;
+    RelationId relation;
     const RowCodec *codec;
     SpotRead *read;
     const Str *keys;
@@ -235,6 +237,37 @@ done:
     return st;
 }
 
+static Status decode_stubs(Ctx *ctx, const Fetch *fetch, Batch *out)
+{
+    Status st = OK;
+    uint32_t count = fetch->rows_count;
+    Str *keys = scope_new_array(fetch->scope, Str, 2 * (size_t)count), *stripped = keys + count;
+    OverflowReader reader = {
+        snapshot_overlaid(fetch->scope, fetch->read->snapshot, fetch->relation), fetch->relation,
+        fetch->codec};
+    size_t bytes = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        keys[i] = fetch->keys[fetch->rows_keys[i]];
+        stripped[i] = fetch->rows[i];
+    }
+    TRY(overflow_strip(ctx, stripped, count));
+    TRY(row_decode(ctx, fetch->scope, fetch->codec, stripped, count, out));
+    TRY(overflow_attach(ctx, fetch->scope, &reader, &(OverflowStubs){keys, fetch->rows, count}, out,
+                        &bytes));
+done:
+    return st;
+}
+
+static Status decode_rows(Ctx *ctx, const Fetch *fetch, Batch *out)
+{
+    for (uint32_t i = 0; i < fetch->rows_count; i++) {
+        if (overflow_is_stub(fetch->rows[i]) && relation_can_overflow(fetch->relation))
+            return decode_stubs(ctx, fetch, out);
+    }
+    return row_decode(ctx, fetch->scope, fetch->codec, fetch->rows, fetch->rows_count, out);
+}
+
 /* The rows that were found as bytes. */
 static Status read_rows(Ctx *ctx, const Fetch *fetch, Batch *out)
 {
@@ -246,7 +279,7 @@ static Status read_rows(Ctx *ctx, const Fetch *fetch, Batch *out)
         goto done;
     for (uint32_t i = 0; i < fetch->rows_count; i++)
         places[i] = fetch->places[fetch->rows_keys[i]];
-    TRY(row_decode(ctx, fetch->scope, fetch->codec, fetch->rows, fetch->rows_count, &rows));
+    TRY(decode_rows(ctx, fetch, &rows));
     for (uint32_t c = 0; c < out->columns_count; c++)
         scatter(fetch->scope, &rows.columns[c], places, fetch->rows_count, out->rows_count,
                 &out->columns[c]);
@@ -306,7 +339,8 @@ static Status get_one(Ctx *ctx, const Snapshot *snapshot, RelationId relation, F
         snapshot_count(snapshot, COUNT_FILES, fetch->found[0]);
     }
     if (fetch->found[0]) {
-        TRY(row_decode(ctx, fetch->scope, fetch->codec, fetch->rows, 1, out));
+        fetch->rows_count = 1;
+        TRY(decode_rows(ctx, fetch, out));
         goto done;
     }
     if (wanted.group != UINT32_MAX && !served)
@@ -358,30 +392,36 @@ Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Re
                                      codec, found, out);
     Status st = OK;
     Str *rows = scope_new_array(scope, Str, count + 1);
+    uint32_t only_key = 0;
     SpotRead read = {.snapshot = snapshot,
                      .codec = codec,
                      .keys_count = count,
                      .is_partial = 2 * row_codec_columns_count(codec) <
                                    relation_schema(relation)->columns_count};
-    Fetch fetch = {
-        .scope = scope, .codec = codec, .read = &read, .keys = keys, .found = found, .rows = rows};
+    Fetch fetch = {.scope = scope,
+                   .relation = relation->id,
+                   .codec = codec,
+                   .read = &read,
+                   .keys = keys,
+                   .found = found,
+                   .rows = rows,
+                   .rows_keys = count == 1 ? &only_key : scope_new_array(scope, uint32_t, count)};
     RosFile *none;
 
     if (!snapshot_table(snapshot, relation->id)) {
         for (uint32_t i = 0; i < count; i++) {
             TRY(table_get_above(ctx, scope, &read, &(KeyPlace){relation->id, keys[i]},
                                 &rows[fetch.rows_count], &found[i], &none));
-            fetch.rows_count += found[i];
+            if (found[i])
+                fetch.rows_keys[fetch.rows_count++] = i;
         }
-        TRY(row_decode(ctx, scope, codec, rows, fetch.rows_count, out));
+        TRY(decode_rows(ctx, &fetch, out));
     } else if (count == 1) {
-        fetch.rows_keys = scope_new(scope, uint32_t);
         TRY(get_one(ctx, snapshot, relation->id, &fetch, out));
     } else {
         read.prefers_columns =
             read.is_partial && column_cache_is_roomy(snapshot->view->storage->ros.cache);
-        fetch.places = scope_new_array(scope, uint32_t, 2 * (size_t)count);
-        fetch.rows_keys = fetch.places + count;
+        fetch.places = scope_new_array(scope, uint32_t, count);
         fetch.wanted = scope_new_array(scope, Wanted, count + 1);
         TRY(get_rows(ctx, snapshot, relation->id, &fetch, count, out));
     }

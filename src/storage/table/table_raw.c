@@ -248,7 +248,7 @@ done:
     if (st == OK && scan->overflow_rows) {
         OverflowReader reader = {scan->snapshot, scan->relation, NULL};
         st = overflow_expand(ctx, scan->copies, &reader, keys, values, *count);
-        scan->overflow_rows = overflow_next_batch(values, *count, max);
+        scan->overflow_rows = overflow_next_batch(values, *count, 0, max);
     }
     return st;
 }

@@ -494,11 +494,16 @@ static Status read_new_rows(Ctx *ctx, ColumnSet *set, const WalkRows *rows, Vect
         scope_reset(set->expanded);
         Str *copies = scope_new_array(set->expanded, Str, rows->new_count);
         encoded = memcpy(copies, encoded, rows->new_count * sizeof *copies);
-        TRY(overflow_expand(ctx, set->expanded, &set->overflow, rows->new_keys, copies,
-                            rows->new_count));
-        set->rows_next = overflow_next_batch(copies, rows->new_count, set->rows_next);
+        TRY(overflow_strip(ctx, copies, rows->new_count));
     }
     TRY(row_decode_into(ctx, set->codec, encoded, rows->new_count, set->rows, &batch));
+    if (set->expanded) {
+        OverflowStubs stubs = {rows->new_keys, rows->new_rows, rows->new_count};
+        size_t bytes = 0;
+
+        TRY(overflow_attach(ctx, set->expanded, &set->overflow, &stubs, &batch, &bytes));
+        set->rows_next = overflow_next_batch(encoded, rows->new_count, bytes, set->rows_next);
+    }
     if (batch.columns_count)
         memcpy(out, batch.columns, batch.columns_count * sizeof *out);
     if (!set->with_key)
@@ -807,7 +812,7 @@ static Status read_set(Ctx *ctx, TableScan *scan, ColumnSet *set, const WalkRows
     if (rows->new_count)
         TRY(read_new_rows(ctx, set, rows, set->vectors));
     else if (set->expanded)
-        set->rows_next = overflow_next_batch(NULL, 0, set->rows_next);
+        set->rows_next = overflow_next_batch(NULL, 0, 0, set->rows_next);
     for (uint32_t i = 0; rows->file && rows->file_rows && i < set->count; i++) {
         if (set->columns[i].chunk)
             chunk_prefetch(set->columns[i].chunk, rows->file_rows, rows->count);
