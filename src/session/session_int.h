@@ -85,6 +85,7 @@ typedef struct Request {
     Scope *scope;
     bool parsed, running, on_loop;
     Str text;
+    struct SharedText *shared_text; /* a copy of `text` for the statements that it prepares */
     AstList statements;
     uint32_t at;
     bool committing; /* the transaction has been committed, the log is awaited */

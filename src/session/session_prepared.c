@@ -455,30 +455,51 @@ static uint32_t position_in_text(const Session *session, const Run *run)
     return request->kind == REQUEST_QUERY && run->text.ptr == request->text.ptr ? request->at : 0;
 }
 
-/* Parses the running statement again, into `scope`. In a script, blanks stand in for the statements
-   before it, so that the locations in its tree stay those in the whole text. */
-static Status parse_again(Session *session, const Run *run, Scope *scope, const AstStatement **out)
+/* A query string, which lives as long as any of the statements that were prepared by it. */
+typedef struct SharedText {
+    uint32_t refs;
+    char bytes[];
+} SharedText;
+
+static void release_text(void *arg)
+{
+    SharedText *text = arg;
+
+    if (--text->refs == 0)
+        mem_free(text);
+}
+
+/* The request's text, for the lifetime of `scope`. */
+static Str share_text(Request *request, Scope *scope)
+{
+    Str text = request->text;
+
+    if (request->shared_text == NULL) {
+        request->shared_text = mem_alloc(sizeof(SharedText) + text.len + 1);
+        request->shared_text->refs = 1;
+        memcpy(request->shared_text->bytes, text.ptr, text.len);
+        request->shared_text->bytes[text.len] = '\0';
+        scope_defer(request->scope, release_text, request->shared_text);
+    }
+    request->shared_text->refs++;
+    scope_defer(scope, release_text, request->shared_text);
+    return str_make(request->shared_text->bytes, text.len);
+}
+
+/* Parses the running statement again, into `scope`. */
+static Status parse_again(Session *session, const Run *run, Scope *scope, AstStatement **out)
 {
     Status st = OK;
     const Request *request = &session->request;
-    Scope *scratch = scope_open(run->scope, "statement text");
-    Str text = run->text;
     AstList statements;
 
-    if (position_in_text(session, run) > 0) {
-        const AstStatement *own = (const AstStatement *)request->statements.items[request->at];
-        size_t end = (size_t)own->start + own->length;
-
-        ASSERT(end <= text.len);
-        char *copy = memset(scope_alloc(scratch, end), ' ', own->start);
-        memcpy(copy + own->start, text.ptr + own->start, own->length);
-        text = str_make(copy, end);
-    }
-    TRY(sql_parse(&session->ctx, scope, text, &statements));
+    if (position_in_text(session, run) > 0)
+        return sql_parse_again(&session->ctx, scope, run->text,
+                               (const AstStatement *)request->statements.items[request->at], out);
+    TRY(sql_parse(&session->ctx, scope, run->text, &statements));
     ASSERT(statements.count > 0);
-    *out = (const AstStatement *)statements.items[0];
+    *out = (AstStatement *)statements.items[0];
 done:
-    scope_close(scratch);
     return st;
 }
 
@@ -486,9 +507,12 @@ Status session_prepare_inner(Session *session, const Run *run, Str name, const S
                              uint32_t params_count, Prepared **out)
 {
     Status st = OK;
-    const AstStatement *statement = NULL;
-    Prepared *prepared = session_prepared_new(session, name, run->text);
+    AstStatement *statement = NULL;
+    bool follows_others = position_in_text(session, run) > 0;
+    Prepared *prepared = session_prepared_new(session, name, follows_others ? STR("") : run->text);
 
+    if (follows_others)
+        prepared->text = share_text(&session->request, prepared->scope);
     TRY(parse_again(session, run, prepared->scope, &statement));
     ASSERT(statement->body->kind == run->ast->kind);
     AstStatement *inner = ast_new(prepared->scope, AST_STATEMENT, AstStatement, -1);

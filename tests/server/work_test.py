@@ -230,6 +230,23 @@ def test_a_script_prepares_each_statement_from_its_own_text(program):
         script = "SELECT 'é'; PREPARE wrong AS SELECT missing; SELECT 1"
         error = next(m for m in client.run(script) if m.kind == "E").fields()
         expect(error["P"] == str(script.index("missing") + 1), error)
+        client.rows("ROLLBACK; CREATE TABLE t (k int PRIMARY KEY)")
+        script = "SELECT 'é'; PREPARE wrong AS INSERT INTO t VALUES (1) ON CONFLICT (missing) DO NOTHING"
+        error = next(m for m in client.run(script) if m.kind == "E").fields()
+        expect(error["P"] == str(script.index("(missing") + 1), error)
+
+
+def test_the_statements_of_a_script_share_its_text(program):
+    count, padding = 200, 2 << 20
+    with Server(program) as server, Client(server) as client:
+        before = server.memory_kib()
+        script = "; ".join(f"PREPARE p{i} AS SELECT {i}" for i in range(count)) + f" /* {'x' * padding} */"
+        client.rows(script)
+        grown = (server.memory_kib() - before) << 10
+        expect(grown < count * padding / 4, f"{grown} bytes")
+        client.rows("DEALLOCATE p1; DEALLOCATE p0")
+        expect(client.value("SELECT length(statement) FROM pg_prepared_statements WHERE name = 'p7'") == str(len(script)), "the text")
+        expect(client.value("EXECUTE p7") == "7", "the statement")
 
 
 if __name__ == "__main__":

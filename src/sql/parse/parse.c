@@ -368,6 +368,33 @@ Status sql_parse_nodes(Ctx *ctx, Scope *scope, Str text, SqlNodes *out)
     return with_grammar(ctx, scope, text, RAW_PARSE_DEFAULT, use_nodes, out);
 }
 
+static void shift_location(int32_t *location, uint32_t bytes)
+{
+    if (*location >= 0)
+        *location += (int32_t)bytes;
+}
+
+Status sql_parse_again(Ctx *ctx, Scope *scope, Str text, const AstStatement *statement,
+                       AstStatement **out)
+{
+    SqlNodes nodes;
+
+    ASSERT((size_t)statement->start + statement->length <= text.len);
+    Status st = sql_parse_nodes(ctx, scope,
+                                str_make(text.ptr + statement->start, statement->length), &nodes);
+    if (st != OK)
+        return st;
+    *out = (AstStatement *)nodes.data[0];
+    ASSERT(ast_is(nodes.data[0], AST_STATEMENT));
+    (*out)->start += statement->start;
+    for (uint32_t i = 0; i < nodes.count; i++) {
+        shift_location(&nodes.data[i]->location, statement->start);
+        if (ast_is(nodes.data[i], AST_ON_CONFLICT))
+            shift_location(&((AstOnConflict *)nodes.data[i])->infer_location, statement->start);
+    }
+    return OK;
+}
+
 /* The text without the rows after the first, everything else in its place. */
 static Str without_rows(Scope *scope, Str text, const LiteralCut *cut)
 {

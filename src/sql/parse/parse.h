@@ -17,6 +17,10 @@ Status sql_parse(Ctx *ctx, Scope *scope, Str text, AstList *out);
 /* The same, but a long INSERT of literals may have AstLiteralRows as its source: who binds it must
    still have the text. */
 Status sql_parse_lazily(Ctx *ctx, Scope *scope, Str text, AstList *out);
+/* Parses one statement of `text` again, without reading the others. The locations in the new tree
+   count from the start of `text` too. */
+Status sql_parse_again(Ctx *ctx, Scope *scope, Str text, const AstStatement *statement,
+                       AstStatement **out);
 typedef ARRAY(AstNode *) SqlNodes;
 /* Every node of the text's statements, in no order: for rules that hold wherever a node stands. */
 Status sql_parse_nodes(Ctx *ctx, Scope *scope, Str text, SqlNodes *out);
