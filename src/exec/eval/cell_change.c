@@ -149,11 +149,13 @@ done:
 static Status as_element(const ScalarEnv *env, const CellChange *change, Datum value, Datum *out)
 {
     Status st = OK;
-    SqlType type = {type_info(change->type.oid)->element, change->type.typmod};
 
     *out = value;
-    if (type.typmod >= 0 && !value.is_null)
+    if (change->type.typmod >= 0 && !value.is_null) {
+        SqlType type = {type_info(change->type.oid)->element, change->type.typmod};
+
         TRY(cast_datum(env->ctx, env->scope, &value, type, false, env->io, out));
+    }
     *out = element_from_datum(*out);
 done:
     return st;
@@ -189,6 +191,21 @@ static Status set_element(const ScalarEnv *env, const CellChange *change, const 
     TRY(as_element(env, change, operands[0], &element));
     TRY(gap < 0 ? array_editor_set(env->ctx, editor, (uint32_t)at, &element)
                 : array_editor_append(env->ctx, editor, (uint32_t)gap, &element, 1));
+    target->is_changed = true;
+done:
+    return st;
+}
+
+static Status append_element(const ScalarEnv *env, const CellChange *change, Datum value,
+                             CellTarget *target)
+{
+    Status st = OK;
+    Datum element;
+
+    if (!may_grow(array_editor_shape(target->cell->editor), 1))
+        return OK;
+    TRY(as_element(env, change, value, &element));
+    TRY(array_editor_append(env->ctx, target->cell->editor, 0, &element, 1));
     target->is_changed = true;
 done:
     return st;
@@ -237,8 +254,12 @@ static Status try_in_place(const ScalarEnv *env, const CellChange *change, const
         return append_bytes(env, change, operands, target);
     if (cell->editor == NULL)
         TRY(array_editor_open(env->ctx, target->scope, datum_str(&cell->value), &cell->editor));
-    TRY(change->kinds[0] == STEP_SET_ELEMENT ? set_element(env, change, operands, target)
-                                             : append_elements(env, change, operands, target));
+    if (change->kinds[0] == STEP_SET_ELEMENT)
+        TRY(set_element(env, change, operands, target));
+    else if (change->kinds[0] == STEP_APPEND_ELEMENT && change->operands_count == 1)
+        TRY(append_element(env, change, operands[0], target));
+    else
+        TRY(append_elements(env, change, operands, target));
 done:
     return st;
 }

@@ -8,6 +8,7 @@
 #include "types/array_editor.h"
 #include "types/cast.h"
 #include "types/compare.h"
+#include "types/numeric.h"
 
 #define STACK_ARGS_MAX 6
 
@@ -294,14 +295,25 @@ done:
     return st;
 }
 
+static Datum integer_as_text(Scope *scope, const Datum *value)
+{
+    char *digits = scope_alloc(scope, sizeof "-9223372036854775808");
+    int64_t number = value->type.oid == OID_INT4 ? value->int32 : value->int64;
+
+    return datum_string(OID_TEXT, str_make(digits, int64_format(digits, number)));
+}
+
 static Status run_cast(const ScalarEnv *env, Scalar *self, Datum *out)
 {
     Status st = OK;
     Datum value;
 
     TRY(scalar_run(env, self->args[0], &value));
-    *out = datum_null(self->expr->type);
-    if (!value.is_null)
+    if (value.is_null)
+        *out = datum_null(self->expr->type);
+    else if (is_integer(value.type.oid) && type_equal(self->expr->type, sql_type(OID_TEXT)))
+        *out = integer_as_text(env->scope, &value);
+    else
         TRY(cast_datum(env->ctx, env->scope, &value, self->expr->type,
                        self->expr->cast.explicit_cast, env->io, out));
 done:

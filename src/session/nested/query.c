@@ -684,23 +684,29 @@ Status nested_run(Session *session, NestedQuery *query, Variables *variables, Ne
 static Status run_change(Execution *e, NestedPlan *plan, Datum *out)
 {
     Status st = OK;
-    NestedResult result = {.scope = e->scope, .keep = KEEP_FIRST};
+    Datum few[STACK_PARAMS_MAX], *operands = few;
 
     e->attempted = plan; /* a wait for a lock may lead to another */
     if (plan->scalars) {
-        plan->refs++;
-        scope_defer(e->scope, release_plan, plan);
-        result.first = scope_new_array(e->scope, Datum, plan->shape.count);
-        TRY(run_scalars(e, plan, result.first));
+        if (plan->statement.runs_routines) { /* a recursive call may replace the plan */
+            plan->refs++;
+            scope_defer(e->scope, release_plan, plan);
+        }
+        if (plan->shape.count > ARRAY_COUNT(few))
+            operands = scope_new_array(e->scope, Datum, plan->shape.count);
+        TRY(run_scalars(e, plan, operands));
     } else {
+        NestedResult result = {.scope = e->scope, .keep = KEEP_FIRST};
+
         TRY(run_in_frame(e, &result));
+        operands = result.first;
     }
-    ASSERT(result.first != NULL);
+    ASSERT(operands != NULL);
     const CellChange *change = e->attempted->assignment.change;
     ScalarEnv env = scalar_env(e, e->attempted);
-    *out = result.first[0];
+    *out = operands[0];
     if (change)
-        TRY(cell_change_apply(&env, change, result.first, e->assignment.target, out));
+        TRY(cell_change_apply(&env, change, operands, e->assignment.target, out));
 done:
     return st;
 }
