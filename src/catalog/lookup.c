@@ -127,20 +127,23 @@ ObjectList catalog_possible_users(const Catalog *catalog, Scope *scope, Oid oid)
     Oid type = catalog_object_type(object);
     ObjectList found = {0};
 
-    /* An extension's types and operator classes are built in, and their users are not listed. */
-    if (oid < OID_USER_MIN || (object && object->kind == OBJECT_EXTENSION)) {
+    if (oid < OID_USER_MIN) {
         for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
             collect(catalog, all_of_kind(catalog, kinds[i]), scope, &found);
     } else {
         collect(catalog, (ObjectGroup){.key = reference_key(oid)}, scope, &found);
         if (type && type != oid)
             collect(catalog, (ObjectGroup){.key = reference_key(type)}, scope, &found);
+        if (object && object->kind == OBJECT_EXTENSION)
+            collect(catalog, (ObjectGroup){.key = EXTENSION_USER_KEY}, scope, &found);
     }
     sort_distinct(&found, by_oid);
     return found;
 }
 
-ObjectList catalog_possible_holders(const Catalog *catalog, Scope *scope, Oid oid)
+/* The users of `oid`, the users of those among them that `passes_on` accepts, and so on. */
+static ObjectList transitive_users(const Catalog *catalog, Scope *scope, Oid oid,
+                                   bool (*passes_on)(const Object *))
 {
     ObjectList found = {0};
     U64Map *seen = u64map_new(scope);
@@ -154,9 +157,9 @@ ObjectList catalog_possible_holders(const Catalog *catalog, Scope *scope, Oid oi
             u64map_put(seen, users.data[i]->oid, seen);
             array_push(scope, &found, users.data[i]);
         }
-        while (next < found.count && !catalog_object_type(found.data[next]))
+        while (next < found.count && !passes_on(found.data[next]))
             next++;
-        if (next == found.count)
+        if (next == found.count || oid < OID_USER_MIN) /* then all objects are found */
             break;
         oid = found.data[next++]->oid;
     }
@@ -164,13 +167,79 @@ ObjectList catalog_possible_holders(const Catalog *catalog, Scope *scope, Oid oi
     return found;
 }
 
-ObjectList catalog_possible_field_readers(const Catalog *catalog, Scope *scope)
+static bool defines_type(const Object *object)
+{
+    return catalog_object_type(object) != OID_INVALID;
+}
+
+static bool gives_values(const Object *object)
+{
+    return defines_type(object) || object->kind == OBJECT_ROUTINE ||
+           object->kind == OBJECT_OPERATOR;
+}
+
+ObjectList catalog_possible_holders(const Catalog *catalog, Scope *scope, Oid oid)
+{
+    return transitive_users(catalog, scope, oid, defines_type);
+}
+
+static void add_indexes(const Catalog *catalog, Scope *scope, const Table *table, ObjectList *out)
+{
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        const Object *index = catalog_by_oid(catalog, table->indexes[i]->object.oid);
+
+        if (index)
+            array_push(scope, out, index);
+    }
+}
+
+ObjectList catalog_possible_value_users(const Catalog *catalog, Scope *scope, const Object *owner)
+{
+    ObjectList found = transitive_users(catalog, scope, owner->oid, gives_values);
+
+    array_push(scope, &found, owner);
+    for (uint32_t i = 0, count = found.count; i < count; i++) {
+        if (found.data[i]->kind == OBJECT_TABLE)
+            add_indexes(catalog, scope, (const Table *)found.data[i], &found);
+    }
+    object_list_sort(&found);
+    return found;
+}
+
+const Object *catalog_by_relation_id(const Catalog *catalog, Scope *scope, RelationId relation)
+{
+    ObjectList found = {0};
+    const Object *index = NULL;
+
+    collect(catalog, (ObjectGroup){.key = relation_id_key(relation)}, scope, &found);
+    for (uint32_t i = 0; i < found.count; i++) {
+        const Object *object = found.data[i];
+
+        if (object->kind == OBJECT_TABLE && ((const Table *)object)->relation_id == relation)
+            return object;
+        if (object->kind == OBJECT_INDEX && ((const Index *)object)->relation_id == relation)
+            index = object;
+    }
+    return index;
+}
+
+static ObjectList listed_under(const Catalog *catalog, Scope *scope, uint64_t key)
 {
     ObjectList found = {0};
 
-    collect(catalog, (ObjectGroup){.key = FIELD_READER_KEY}, scope, &found);
+    collect(catalog, (ObjectGroup){.key = key}, scope, &found);
     object_list_sort(&found);
     return found;
+}
+
+ObjectList catalog_possible_field_readers(const Catalog *catalog, Scope *scope)
+{
+    return listed_under(catalog, scope, FIELD_READER_KEY);
+}
+
+ObjectList catalog_standard_bodies(const Catalog *catalog, Scope *scope)
+{
+    return listed_under(catalog, scope, STANDARD_BODY_KEY);
 }
 
 ObjectList catalog_temporary_objects(const Catalog *catalog, Scope *scope)

@@ -14,13 +14,21 @@ typedef ARRAY(const Object *) ObjectList;
 /* The objects that lie in, belong to or use the object `oid` or its row type, in oid order; for a
    role, those that it owns or whose privileges or policies name it. There may be others among them,
    so the caller tests each. Foreign keys are not followed: see Table.referrers. For a built-in
-   object or an extension, these are all objects but roles. */
+   object, these are all objects but roles. */
 ObjectList catalog_possible_users(const Catalog *catalog, Scope *scope, Oid oid);
 /* The same together with the users of every type and row type that those define, and so on. These
    include all objects that hold values of the object's type, at any depth. */
 ObjectList catalog_possible_holders(const Catalog *catalog, Scope *scope, Oid oid);
+/* The objects in whose expressions a value of the owner's type can occur: the owner, its holders,
+   the routines and operators that take or return such values, the users of those, and the indexes
+   of the tables among them. */
+ObjectList catalog_possible_value_users(const Catalog *catalog, Scope *scope, const Object *owner);
+/* The table whose rows the relation stores, else the index; NULL if there is neither. */
+const Object *catalog_by_relation_id(const Catalog *catalog, Scope *scope, RelationId relation);
 /* The tables, indexes, views and types whose stored texts may select a field of a row value. */
 ObjectList catalog_possible_field_readers(const Catalog *catalog, Scope *scope);
+/* The routines with a RETURN or BEGIN ATOMIC body, in oid order. */
+ObjectList catalog_standard_bodies(const Catalog *catalog, Scope *scope);
 /* The session's temporary objects, in oid order. */
 ObjectList catalog_temporary_objects(const Catalog *catalog, Scope *scope);
 /* As catalog_each, for the objects of a list. */

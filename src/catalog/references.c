@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds the keys under which a version lists an object for the look-ups of lookup.h: the oids that
-// it refers to, and the names of its constraints. A key too many only costs time, but a missing one
-// hides a dependency from DROP (CAT-5). Any thread.
+// it refers to, the names of its constraints, and its storage. A key too many only costs time, but
+// a missing one hides a dependency from DROP (CAT-5). Any thread.
 #include "base/find.h"
+#include "catalog/routine/routine.h"
 #include "catalog/security/policy.h"
 #include "catalog/types/domain.h"
+#include "catalog/types/index_method.h"
 #include "catalog/types/typed_table.h"
 #include "catalog/version_int.h"
 
@@ -48,11 +50,20 @@ static void add_text(Entry *entry, Str sql)
     }
 }
 
+static void add_extension_type(Entry *entry, Oid type)
+{
+    const TypeInfo *info = type ? type_info(type) : NULL;
+
+    if (info && (info->element ? type_info(info->element) : info)->extension)
+        add_key(entry, EXTENSION_USER_KEY);
+}
+
 static void add_column(Entry *entry, const Column *column)
 {
     const TypeInfo *info = type_is_user(column->type.oid) ? type_info(column->type.oid) : NULL;
 
     add_oid(entry, column->type.oid);
+    add_extension_type(entry, column->type.oid);
     if (info)
         add_oid(entry, info->element);
     add_oid(entry, domain_without_array(column->domain));
@@ -86,6 +97,7 @@ static void add_view(Entry *entry, const View *view)
 
 static void add_table(Entry *entry, const Table *table)
 {
+    add_key(entry, relation_id_key(table->relation_id));
     add_oid(entry, typed_table_type(&table->object));
     add_columns(entry, table->columns, table->columns_count);
     add_checks(entry, table->checks, table->checks_count);
@@ -94,6 +106,8 @@ static void add_table(Entry *entry, const Table *table)
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
 
+        if (index_is_inverted(index))
+            add_key(entry, EXTENSION_USER_KEY);
         if (index->constraint)
             add_constraint_name(entry, index->object.name);
         for (uint32_t k = 0; k < index->columns_count; k++)
@@ -105,6 +119,7 @@ static void add_table(Entry *entry, const Table *table)
 
 static void add_index(Entry *entry, const Index *index)
 {
+    add_key(entry, relation_id_key(index->relation_id));
     for (uint32_t i = 0; i < index->columns_count; i++)
         add_text(entry, index->columns[i].expr_sql);
     add_text(entry, index->predicate_sql);
@@ -120,8 +135,29 @@ static void add_type(Entry *entry, const UserType *type)
     add_checks(entry, type->checks, type->checks_count);
 }
 
+static void add_code(Entry *entry, const Object *object)
+{
+    if (object->kind == OBJECT_ROUTINE) {
+        const Routine *routine = (const Routine *)object;
+
+        for (uint32_t i = 0; i < routine->params_count; i++)
+            add_extension_type(entry, routine->params[i].type);
+        add_extension_type(entry, routine->result);
+        add_extension_type(entry, routine->aggregate.state_type);
+        if (routine->body_path_count)
+            add_key(entry, STANDARD_BODY_KEY);
+    } else if (object->kind == OBJECT_OPERATOR) {
+        add_extension_type(entry, ((const UserOperator *)object)->left);
+        add_extension_type(entry, ((const UserOperator *)object)->right);
+    } else if (object->kind == OBJECT_CAST) {
+        add_extension_type(entry, ((const UserCast *)object)->source);
+        add_extension_type(entry, ((const UserCast *)object)->target);
+    }
+}
+
 static void add_class_object(Entry *entry, const ClassObject *object)
 {
+    add_code(entry, &object->object);
     add_oid(entry, object->parent);
     for (uint32_t i = 0; i < object->depends_count; i++)
         add_oid(entry, object->depends[i].oid);

@@ -21,7 +21,7 @@ typedef struct Entry {
     _Atomic uint32_t refs;
     Scope *scope;
     const Object *object;
-    ARRAY(uint64_t) keys; /* each a reference_key, a constraint_key or FIELD_READER_KEY */
+    ARRAY(uint64_t) keys; /* for the look-ups of lookup.h: see reference_key and below */
     /* Of a table: see former_table.c. */
     ARRAY(struct Entry *) former;
     Timestamp relation_ts; /* when it got its relation; 0: before the node was opened */
@@ -116,8 +116,18 @@ static inline uint64_t constraint_key(Oid schema, Str name)
     return hash_combine(hash_u64(schema), hash_str(name)) | 1;
 }
 
-/* Of the objects whose texts may select a field. The other keys are odd. */
-#define FIELD_READER_KEY UINT64_C(2)
+/* Of the table and the indexes whose rows are stored in this relation. Never 0. */
+static inline uint64_t relation_id_key(RelationId relation)
+{
+    return hash_u64(relation) | 1;
+}
+
+/* Of the objects whose texts may select a field. The keys above are odd. */
+#define FIELD_READER_KEY   UINT64_C(2)
+/* Of the objects that may use an extension's types or operator classes, which are built in. */
+#define EXTENSION_USER_KEY UINT64_C(4)
+/* Of the routines with a RETURN or BEGIN ATOMIC body. */
+#define STANDARD_BODY_KEY  UINT64_C(6)
 
 /* Fills in entry->keys. */
 void entry_find_keys(Entry *entry);

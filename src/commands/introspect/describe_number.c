@@ -8,6 +8,7 @@
 #include "catalog/acl.h"
 #include "catalog/external/external.h"
 #include "catalog/external/members.h"
+#include "catalog/lookup.h"
 #include "catalog/routine/routine.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
@@ -353,6 +354,16 @@ static Status relation_filenode(Measure *m)
         give(m, ((const Table *)object)->relation_id);
     else if (object && object->kind == OBJECT_INDEX)
         give(m, ((const Index *)object)->relation_id);
+    return OK;
+}
+
+/* As in PostgreSQL, temporary relations are not found. */
+static Status filenode_relation(Measure *m)
+{
+    const Object *object = catalog_by_relation_id(m->catalog, m->scope, arg_oid(m, 0));
+
+    if (object && !catalog_is_temp(m->catalog, object))
+        give(m, object->oid);
     return OK;
 }
 

@@ -89,6 +89,20 @@ static Status exclude_definitions(Ddl *d, const UserCast *cast)
                : ddl_lock_meaning(d, d->bind->database, true);
 }
 
+/* The objects whose definitions may apply the cast. They have values of both its types. */
+static OidList possible_users(Ddl *d, const UserCast *cast)
+{
+    const Object *type = catalog_type_object(d->catalog, cast->source);
+
+    if (type == NULL || type->oid < OID_USER_MIN)
+        type = catalog_type_object(d->catalog, cast->target);
+    if (type == NULL)
+        return ddl_definition_owners(d);
+    ObjectList users = catalog_possible_value_users(d->catalog, d->scope, type);
+
+    return ddl_definition_owners_among(d, &users);
+}
+
 Status ddl_introduce_cast(Ddl *d, const UserCast *cast)
 {
     Status st = OK;
@@ -125,7 +139,7 @@ Status ddl_release_cast(Ddl *d, const UserCast *cast, OidList dropped)
         is_among(&dropped, catalog_type_object(d->catalog, cast->target)))
         return OK;
     TRY(exclude_definitions(d, cast));
-    OidList all = ddl_definition_owners(d);
+    OidList all = possible_users(d, cast);
     for (uint32_t i = 0; i < all.count; i++) {
         if (!is_among(&dropped, catalog_by_oid(d->catalog, all.data[i])))
             array_push(d->scope, &owners, all.data[i]);
@@ -151,7 +165,7 @@ static Status collect(DefinitionVisitor *visitor, const DefinitionOwner *owner, 
 Status ddl_find_cast_users(Ddl *d, const UserCast *cast, DefinitionOwners *out)
 {
     Search search = {.visitor = {.d = d, .visit = collect}, .cast = cast, .users = out};
-    OidList owners = ddl_definition_owners(d);
+    OidList owners = possible_users(d, cast);
 
     return ddl_visit_definitions(&search.visitor, &owners);
 }

@@ -3,6 +3,7 @@
 // A RETURN or BEGIN ATOMIC body is stored resolved (sql/stored/stored.h), with the search path of
 // its creation; earlier releases stored it as written. For display, names that the reader's search
 // path does not find are qualified. After a rename, the names that no longer bind are replaced.
+#include "catalog/lookup.h"
 #include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
 #include "commands/routine/routine_ddl.h"
@@ -533,7 +534,9 @@ Status ddl_rename_with_bodies(Ddl *d, const AstNode *statement)
                                 : &(AstName){.name = rename->new_name});
     r.to = strbuf_str(&to);
     r.new_name = r.moves ? r.from : rename->new_name;
-    catalog_each(d->catalog, OBJECT_ROUTINE, collect_user, &r);
+    ObjectList routines = catalog_standard_bodies(d->catalog, d->scope);
+
+    object_list_each(&routines, OBJECT_ROUTINE, collect_user, &r);
     for (uint32_t i = 0; r.of_column && i < r.users.count; i++)
         TRY(protect_body(&r, catalog_routine(d->catalog, r.users.data[i])));
     TRY(r.moves ? ddl_set_schema(d, move) : ddl_rename(d, rename));

@@ -88,15 +88,14 @@ static Status follow(DefinitionVisitor *visitor, const DefinitionOwner *user, co
     return OK;
 }
 
-/* The type's own object, its users, and whatever selects a field, since an unresolved definition of
-   an earlier release may name the type without depending on it. */
+/* Whatever can get a value of the type, and whatever selects a field, since an unresolved
+   definition of an earlier release may name the type without depending on it. */
 static OidList nearby_owners(Ddl *d, Oid type)
 {
     const Object *owner = catalog_type_object(d->catalog, type);
-    ObjectList all = catalog_possible_holders(d->catalog, d->scope, owner->oid);
+    ObjectList all = catalog_possible_value_users(d->catalog, d->scope, owner);
     ObjectList readers = catalog_possible_field_readers(d->catalog, d->scope);
 
-    array_push(d->scope, &all, owner);
     for (uint32_t i = 0; i < readers.count; i++)
         array_push(d->scope, &all, readers.data[i]);
     object_list_sort(&all);
@@ -111,8 +110,6 @@ static Search start_search(Ddl *d, const AttributeChange *change)
 
     for (uint32_t i = 0; i < search.objects.count && !search.has_values; i++)
         look_for_values(&search, catalog_by_oid(d->catalog, search.objects.data[i]));
-    if (search.has_values) /* they can reach any definition, through routines and operators */
-        search.objects = ddl_definition_owners(d);
     return search;
 }
 
