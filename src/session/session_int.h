@@ -163,7 +163,7 @@ struct Session {
     ARRAY(struct EarlierValue) earlier_values; /* what the statement has replaced in those two */
     Oid earlier_sequence;
     Mutex sequence_mutex; /* guards the four above: nextval may run on workers */
-    Timestamp shown_ts;   /* txn_shown_ts of the transactions that it has rolled back */
+    Timestamp shown_ts;   /* txn_shown_ts of its transactions that ended without a sync */
     DurableWaiter durable;
     bool leads_flushes;
     _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed, 3 unknown */

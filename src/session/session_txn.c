@@ -11,6 +11,7 @@
 #include "session/session_temp.h"
 
 #include "catalog/acl.h"
+#include "catalog/lookup.h"
 #include "catalog/prepared.h"
 #include "catalog/replica.h"
 #include "catalog/temporary.h"
@@ -30,6 +31,7 @@
 #include "txn/remote.h"
 #include "txn/replica.h"
 #include "txn/shown.h"
+#include "txn/transient.h"
 #include "txn/undo.h"
 
 /* A session's own thread waits for no slower disk. */
@@ -325,6 +327,27 @@ static Status finish_txn(Session *session, PreparedInfo *prepared, Timestamp *du
     return st;
 }
 
+static bool is_temporary_relation(void *arg, RelationId relation)
+{
+    Session *session = arg;
+    const Object *object = catalog_by_relation_id(session->catalog, session->txn_scope, relation);
+
+    return object && catalog_is_temp(session->catalog, object);
+}
+
+/* As finish_txn. Writes to temporary tables need not be durable, but the session must see them. */
+static Status finish_with_temp(Session *session, Timestamp *durable_ts, bool *waits)
+{
+    txn_check_transient(session->txn, session->txn_scope, is_temporary_relation, session);
+    Status st = finish_txn(session, NULL, durable_ts, waits);
+
+    if (st == OK) {
+        session->shown_ts = MAX(session->shown_ts, *durable_ts);
+        *durable_ts = txn_without_transient(session->node->txns, *durable_ts);
+    }
+    return st;
+}
+
 /* Commits, or prepares under a name. Without `waits`, it returns when that is durable. */
 static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 {
@@ -349,7 +372,10 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
     open_queries_end(session);
     bool early = prepared == NULL && acknowledges_early(session);
     bool notifies = notify_is_pending(session->notify);
-    if (session->txn)
+    bool has_temp = session->txn && catalog_temp_schema(session->catalog) != OID_INVALID;
+    if (has_temp && !prepared && !notifies && !session->routing.context.enabled)
+        st = finish_with_temp(session, &durable_ts, waits);
+    else if (session->txn)
         st = finish_txn(session, prepared, &durable_ts, waits);
     if (session->txn) /* to be committed on the pool, or to be run again */
         return st;

@@ -82,6 +82,8 @@ struct TxnManager {
     struct PreparedTxn *prepared; /* guarded by the mutex */
     _Atomic Timestamp told_ts;    /* newest commit that was acknowledged before it was durable */
     _Atomic Timestamp locker_ts;  /* newest commit of a transaction that had `locks_table` */
+    /* The commits after the first, up to the second, wrote only temporary tables (transient.h). */
+    _Atomic Timestamp transient_after_ts, transient_last_ts;
     _Atomic uint32_t open_count;
     _Atomic bool is_replica;
     /* A relation, and below it how many of its rows are to be locked as they are written, because a

@@ -11,6 +11,7 @@
 #include "os/steady_clock.h"
 #include "storage/journal/journal.h"
 #include "storage/sharded/shard_storage.h"
+#include "storage/write/commit_order.h"
 #include "storage/write/load.h"
 #include "storage/write/pressure.h"
 #include "storage/write/writeset_int.h"
@@ -287,6 +288,11 @@ static Timestamp next_ts_locked(const Storage *storage, uint64_t room)
     Timestamp floor_ts = MAX(storage->last_ts, storage->clock_ts);
 
     return timestamp_unreserved(MAX(now, floor_ts + 1 + room));
+}
+
+Timestamp storage_previous_commit_locked(const Storage *storage)
+{
+    return storage->last_ts;
 }
 
 /* It looks now and then at what is being written, but not while nothing is. */
