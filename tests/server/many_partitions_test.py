@@ -61,6 +61,33 @@ def test_a_computed_key_locks_one_partition(program):
         expect(error_of(client.run("INSERT INTO p VALUES (same(51), 1)")) == "23505", "a duplicate")
 
 
+def test_a_small_query_locks_only_the_partitions_of_its_rows(program):
+    with database(program) as (_, client):
+        client.rows("CREATE TABLE few AS SELECT i * 10 + 1 AS k FROM generate_series(1, 3) i")
+        expect_locks(client, "INSERT INTO p SELECT k, 0 FROM few WHERE k > 11", ["p2", "p3"])
+        expect_locks(client, "INSERT INTO p SELECT k, 5 FROM few ORDER BY k ON CONFLICT (k) DO UPDATE SET v = p.v - excluded.v RETURNING *",
+                     ["p1", "p2", "p3"], [["11", "5"], ["21", "-5"], ["31", "-5"]])
+        expect_locks(client, "INSERT INTO p SELECT k + 1, 0 FROM p WHERE k = 40", ["p4"])
+        everything = sorted(f"p{i}" for i in range(PARTITIONS))
+        expect_locks(client, "INSERT INTO p SELECT 7, 0 FROM generate_series(1, 100000) ON CONFLICT DO NOTHING", everything)
+
+
+def test_an_upsert_with_a_computed_key_locks_one_partition(program):
+    with database(program) as (_, client):
+        client.rows("""CREATE TABLE p_rest (v int, k int NOT NULL); CREATE UNIQUE INDEX ON p_rest (v);
+                       ALTER TABLE p ATTACH PARTITION p_rest DEFAULT""")
+        upsert = "INSERT INTO p AS old VALUES (same({}), {}) ON CONFLICT {} DO UPDATE SET v = old.v + excluded.v RETURNING *"
+        expect_locks(client, upsert.format(50, 1, "(k)"), ["p5"], [["50", "6"]])
+        expect_locks(client, upsert.format(-1, 3, "(k)"), ["p_rest"], [["-1", "3"]])
+        expect_locks(client, upsert.format(-1, 4, "ON CONSTRAINT p_pkey"), ["p_rest"], [["-1", "7"]])
+        expect(error_of(client.run(upsert.format(-2, 7, "(k)"))) == "23505", "an index that is no arbiter")
+        expect_locks(client, "INSERT INTO p VALUES (same(-2), 7) ON CONFLICT DO NOTHING RETURNING *", ["p_rest"], [])
+        expect(error_of(client.run("INSERT INTO p VALUES (same(50), 0) ON CONFLICT (k) DO UPDATE SET k = 61")) == "0A000", "a move")
+        client.rows("""DO $$ DECLARE step int := 100; BEGIN
+                       INSERT INTO p VALUES (same(60), 0) ON CONFLICT (k) DO UPDATE SET v = p.v + step; END $$""")
+        expect(client.value("SELECT v FROM p WHERE k = 60") == "106", "a variable in DO UPDATE")
+
+
 def test_a_moved_row_locks_two_partitions(program):
     with database(program) as (_, client):
         expect_locks(client, "UPDATE p SET k = k + 1 WHERE k = 30", ["p3"])

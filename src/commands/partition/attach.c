@@ -319,10 +319,10 @@ done:
     return st;
 }
 
-static Status check_overlap(Ddl *d, const PartitionKey *key, const Partition *added)
+static Status check_overlap(Ddl *d, const PartitionKey *key, const Partition *added,
+                            ClassObjects all)
 {
     Status st = OK;
-    ClassObjects all = catalog_parts(d->catalog, d->scope, OBJECT_PARTITION, key->head.parent);
     const char *name = table_of(d, added->table)->object.name.ptr;
     const Partition *conflict = NULL;
     PartitionSpans spans = {0};
@@ -487,7 +487,7 @@ static Status attach(Ddl *d, const Table *parent, const Table *table, const AstP
     TRY(ddl_check_partition_foreign_keys(d, parent, table));
     TRY(check_row_triggers(d, table));
     TRY(make_bound(d, key, ast, &partition));
-    TRY(check_overlap(d, key, &partition));
+    TRY(check_overlap(d, key, &partition, siblings));
     class_depend(d->scope, &partition.head, (Dependency){.oid = oid, .automatic = true});
     TRY(ddl_class_put(d, &partition.head));
     TRY(check_rows(d, oid, "relation"));

@@ -526,8 +526,7 @@ static Status bind_insert_plan(Binder *b, Insert *insert, Plan *child, BoundQuer
         b->ctes_around = around;
         TRY(st);
     }
-    if (bind_source_values(child)) /* else bind_row_checks routes to all partitions */
-        TRY(bind_routing(b, &plan->modify, child));
+    TRY(bind_routing(b, &plan->modify, child));
     TRY(bind_row_checks(b, &plan->modify));
     bind_leave_generated_to_triggers(b, &plan->modify, child);
     if (insert->view)

@@ -495,10 +495,10 @@ static void add_fallbacks(Optimiser *o)
     }
 }
 
-Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, PlannedStatement *statement)
+Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage,
+                      PlannedStatement *statement)
 {
-    /* Without storage, since an estimate may have to wait for an object store. */
-    Optimiser o = optimiser_new(ctx, scope, env, NULL, statement);
+    Optimiser o = optimiser_new(ctx, scope, env, storage, statement);
     Status st = plan_statement(&o, 0);
 
     /* Some passes skip their work once the statement is cancelled. */

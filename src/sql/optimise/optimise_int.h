@@ -277,8 +277,10 @@ bool join_key_types(Optimiser *o, Expr **a, Expr **b);
 
 // --- the passes in order (optimise.c) ---
 
-/* As far as is needed to push conditions into all scans. The statement cannot be run afterwards. */
-Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, PlannedStatement *statement);
+/* As far as is needed to push conditions into all scans. The statement cannot be run afterwards.
+   `storage` may be NULL. */
+Status optimise_trial(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *storage,
+                      PlannedStatement *statement);
 
 // --- columns that nobody reads (prune.c) ---
 

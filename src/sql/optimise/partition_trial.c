@@ -8,9 +8,25 @@
 #include "sql/bind/partition/surveyed.h"
 #include "sql/optimise/optimise_int.h"
 
+/* Binding and locking a partition in advance costs about as much as these. */
+#define ROWS_PER_PARTITION 4.0
+#define COST_PER_PARTITION 10.0
+
 static bool is_worth_trying(const BindEnv *env)
 {
     return !env->defines && !env->planner.as_written && env->planner.fast_paths != FAST_PATHS_OFF;
+}
+
+static bool is_small_insert(const BindEnv *env, const Plan *plan, uint32_t partitions_count)
+{
+    if (env->planner.fast_paths == FAST_PATHS_FORCE)
+        return true;
+    while (plan && plan->kind != PLAN_MODIFY && plan->children[1] == NULL)
+        plan = plan->children[0];
+    const Plan *source = plan && plan->kind == PLAN_MODIFY ? plan->children[0] : NULL;
+
+    return source && source->rows_estimate <= ROWS_PER_PARTITION * partitions_count &&
+           source->cost <= COST_PER_PARTITION * partitions_count;
 }
 
 Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
@@ -25,8 +41,19 @@ Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *stat
     if (!survey.has_stand_ins || st == STATUS_TO_POOL)
         return st;
     Scope *trial = scope_open(scope, "trial plan");
-    bool is_sound = st == OK && !survey.is_void && optimise_trial(ctx, trial, env, out) == OK;
+    /* An estimate may have to wait for an object store, so only an INSERT gets real sizes. */
+    Storage *storage = survey.target_partitions ? catalog_storage(env->catalog) : NULL;
 
+    if (st == OK && !survey.is_void)
+        st = optimise_trial(ctx, trial, env, storage, out);
+    if (st == STATUS_TO_POOL) {
+        scope_close(trial);
+        return st;
+    }
+    bool is_sound = st == OK && !survey.is_void;
+
+    survey.is_small_insert = is_sound && survey.target_partitions &&
+                             is_small_insert(env, out->plan, survey.target_partitions);
     error_clear(ctx);
     survey.is_trial = false;
     survey.bound_count = 0;

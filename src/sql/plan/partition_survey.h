@@ -9,7 +9,9 @@
 // If many partitions remain and the statement has parameters, their values will probably rule out
 // most. With BindEnv.may_outline, the second binding then keeps only one partition. That plan is an
 // outline: it describes the result, the executor refuses it, and each run gets a custom plan.
-// One thread.
+//
+// The trial also tells whether an INSERT's query is so small that its target's many partitions
+// should be bound late (RoutingNode.is_late). One thread.
 #ifndef DBASPOT_SQL_PLAN_PARTITION_SURVEY_H
 #define DBASPOT_SQL_PLAN_PARTITION_SURVEY_H
 
@@ -27,9 +29,11 @@ typedef struct PartitionSurvey {
     ARRAY(SurveyedTable *) tables; /* in the order in which they are bound */
     uint32_t bound_count;          /* of them, by the binding that is under way */
     bool is_trial;
-    bool has_stand_ins; /* the trial left a table as one scan, so its plan cannot be run */
-    bool is_void;       /* the query reads tableoid, which such a scan gets wrong */
-    bool is_outline;    /* the binding has left out partitions that may matter */
+    bool has_stand_ins;         /* the trial left a table as one scan, so its plan cannot be run */
+    bool is_void;               /* the query reads tableoid, which such a scan gets wrong */
+    bool is_outline;            /* the binding has left out partitions that may matter */
+    uint32_t target_partitions; /* of an INSERT that the trial has left to late binding; else 0 */
+    bool is_small_insert;       /* the second binding does the same */
 } PartitionSurvey;
 
 #endif

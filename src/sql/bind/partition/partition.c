@@ -267,20 +267,6 @@ done:
     return st;
 }
 
-Status bind_partition_check(Binder *b, Level *level, const Table *table, CheckList *checks)
-{
-    Status st = OK;
-    Str sql = partition_constraint(b->env->catalog, b->scope, table->object.oid);
-    CheckExpr check = {.of_partition = true};
-
-    if (sql.len == 0)
-        return OK;
-    TRY(bind_stored_expr(b, level, CLAUSE_CHECK, sql, &check.expr));
-    array_push(b->scope, checks, check);
-done:
-    return st;
-}
-
 static void append_leaf_choice(Binder *b, Oid table, StrBuf *out)
 {
     ClassObjects all = catalog_all_partitions(b->env->catalog, b->scope, table);
@@ -480,6 +466,43 @@ done:
     return st;
 }
 
+static ColumnId *new_row_ids(Binder *b, const Table *table)
+{
+    ColumnId *ids = scope_new_array(b->scope, ColumnId, table->columns_count + 1);
+
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        ids[i] = bind_new_column(b, NULL);
+    return ids;
+}
+
+/* Without the statement's text and variables. The arbiters correspond to the root's, and the
+   executor evaluates the root's expressions. */
+static Status derive_leaf_conflict(Binder *b, const ModifyPlan *root,
+                                   const PartitionLeaf *partition, ModifyPlan *leaf)
+{
+    const ConflictPlan *above = root->conflict;
+    ConflictPlan *plan = leaf->conflict = scope_new(b->scope, ConflictPlan);
+
+    plan->do_update = above->do_update;
+    plan->existing = new_row_ids(b, leaf->table);
+    plan->excluded = new_row_ids(b, leaf->table);
+    plan->stamp = bind_new_column(b, NULL);
+    if (above->do_update)
+        plan->updated = leaf_flags(b, partition, above->updated);
+    for (uint32_t i = 0; i < above->arbiters.count; i++) {
+        const Index *index =
+            partition_matching_index(root->table, above->arbiters.data[i], leaf->table);
+
+        if (index)
+            array_push(b->scope, &plan->arbiters, index);
+    }
+    if (above->arbiters.count && plan->arbiters.count == 0)
+        return error_raise(b->ctx, E_INVALID_COLUMN_REFERENCE,
+                           "there is no unique or exclusion constraint matching the ON CONFLICT "
+                           "specification");
+    return OK;
+}
+
 /* The optimiser does not see a leaf's plan, so its slots are resolved here. */
 static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, ModifyKind kind)
 {
@@ -493,14 +516,14 @@ static Status bind_leaf(Binder *b, const ModifyPlan *root, PartitionLeaf *leaf, 
         (ModifyPlan){.kind = kind,
                      .table = table,
                      .is_leaf = true,
-                     .new_columns = scope_new_array(b->scope, ColumnId, table->columns_count + 1),
+                     .new_columns = new_row_ids(b, table),
                      .updated = kind == MODIFY_UPDATE ? leaf_flags(b, leaf, root->updated) : NULL,
                      .assigned = root->assigned ? leaf_flags(b, leaf, root->assigned) : NULL};
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        modify->new_columns[i] = bind_new_column(b, NULL);
+    for (uint32_t i = 0; i < table->columns_count; i++)
         rows->columns[i] = (PlanColumn){modify->new_columns[i], table->columns[i].type, ""};
-    }
-    if (root->conflict)
+    if (root->conflict && root->routing) /* the statement is running */
+        TRY(derive_leaf_conflict(b, root, leaf, modify));
+    else if (root->conflict)
         TRY(bind_leaf_conflict(b, root, leaf, modify));
     TRY(bind_row_checks(b, modify));
     bind_update_generated(modify);
@@ -599,16 +622,14 @@ const Plan *bind_source_values(const Plan *source)
     return source->kind == PLAN_VALUES ? source : NULL;
 }
 
-/* The most leaves that are bound in advance; `expected_count` of them are likely to get rows. A
-   leaf's ON CONFLICT clause needs the statement's text and variables, so it cannot be bound late.
- */
+/* The most leaves that are bound in advance; `expected_count` of them are likely to get rows. */
 static uint32_t eager_leaves_max(const Routing *r, uint32_t expected_count)
 {
     const BindEnv *env = r->b->env;
     uint32_t limit = r->b->runs_routines ? LATE_PARTITIONS_MIN : MANY_PARTITIONS;
 
-    if (!env->routes_late || r->b->survey == NULL || r->root->conflict || env->is_referential ||
-        env->is_applied || env->edge_table)
+    if (!env->routes_late || r->b->survey == NULL || env->is_referential || env->is_applied ||
+        env->edge_table)
         return UINT32_MAX;
     if (env->planner.fast_paths == FAST_PATHS_FORCE)
         return 0;
@@ -636,6 +657,27 @@ static Status add_destinations(Routing *r, uint32_t leaves_max)
     TRY(add_leaves(r));
     r->routing->has_before_row |= r->root->kind == MODIFY_INSERT; /* a late leaf may have one */
 done:
+    return st;
+}
+
+/* Late binding makes the whole statement run on one thread, so it suits only a small query. Whether
+   the source is one, the trial tells. */
+static Status add_query_leaves(Routing *r)
+{
+    PartitionSurvey *survey = r->b->survey;
+    uint32_t leaves_max = eager_leaves_max(r, 0);
+
+    if (leaves_max == UINT32_MAX || !(survey->is_trial || survey->is_small_insert))
+        return add_leaves(r);
+    Status st = add_destinations(r, leaves_max ? MANY_PARTITIONS - 1 : 0);
+
+    if (st == OK && r->is_late && survey->is_trial) {
+        const PartitionMap *map =
+            catalog_partition_map(r->b->env->catalog, r->b->scope, r->root->table->object.oid);
+
+        survey->has_stand_ins = true;
+        survey->target_partitions = MAX(map->partitions.count, MANY_PARTITIONS);
+    }
     return st;
 }
 
@@ -696,7 +738,12 @@ Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *source)
                  .only_scanned = modify->kind != MODIFY_INSERT,
                  .leaves_max = UINT32_MAX};
 
-    TRY(source ? add_insert_leaves(&r, source) : add_leaves(&r));
+    if (source == NULL)
+        TRY(add_leaves(&r));
+    else if (bind_source_values(source))
+        TRY(add_insert_leaves(&r, source));
+    else
+        TRY(add_query_leaves(&r));
     if (routing->moves_rows)
         TRY(add_destinations(&r, eager_leaves_max(&r, routing->leaves.count)));
     for (uint32_t i = 0; routing->moves_rows && i < routing->leaves.count; i++) {

@@ -18,7 +18,7 @@ Status bind_partition_check(Binder *b, Level *level, const Table *table, CheckLi
 bool bind_routes_to_children(Binder *b, const ModifyPlan *modify);
 /* The VALUES node from which an INSERT's source takes all its rows; NULL if there is none. */
 const Plan *bind_source_values(const Plan *source);
-/* `source`: that of an INSERT, if it has such a node; else NULL. */
+/* `source`: that of an INSERT statement; else NULL. */
 Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *source);
 /* See sql_bind_late_partition. */
 Status bind_late_partition(Binder *b, const LatePartition *late, RoutingNode **out);
