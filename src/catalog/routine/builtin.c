@@ -18,7 +18,8 @@ typedef struct Definition {
     bool is_set;     /* although it has no outputs */
     bool is_one_row; /* although it has outputs */
     bool in_information_schema;
-    bool is_newer; /* as in FuncInfo */
+    bool sees_only_catalog; /* although it is PL/pgSQL */
+    bool is_newer;          /* as in FuncInfo */
 } Definition;
 
 static const Definition definitions[] = {
@@ -101,7 +102,7 @@ static Routine routine_of(const Definition *row, const RoutineSetting *search_pa
                      .cost = 100,
                      .rows = is_set ? 1000 : 0,
                      .body = str_from(row->body),
-                     .settings_count = is_sql,
+                     .settings_count = is_sql || row->sees_only_catalog,
                      .settings = search_path};
 }
 
