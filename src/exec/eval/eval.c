@@ -72,33 +72,78 @@ void eval_indexes(Worker *worker, Eval *eval, uint32_t rows, uint32_t arrays, ui
         out[i] = eval->select + (size_t)i * eval->select_rows;
 }
 
-Status eval_run_argument(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+static bool is_too_large_for_loop(const Worker *worker, const Vector *values, uint32_t rows)
 {
     const bool *rows_sent = worker->query->env->rows_sent;
-    Status st = eval_run(worker, eval, in, out);
     size_t bytes = 0;
 
-    if (st != OK || rows_sent == NULL || *rows_sent || !phys_has_payload((*out)->phys))
-        return st;
-    uint32_t rows = (*out)->form == VECTOR_CONST ? 1 : in->rows_count;
+    if (rows_sent == NULL || *rows_sent || !phys_has_payload(values->phys))
+        return false;
+    if (values->form == VECTOR_CONST)
+        rows = 1;
     for (uint32_t row = 0; row < rows; row++) {
-        const StrView *payload = vector_payload(*out, row);
+        const StrView *payload = vector_payload(values, row);
         bytes += payload ? payload->len : 0;
     }
-    return bytes > LOOP_VALUE_BYTES_MAX ? STATUS_TO_POOL : OK;
+    return bytes > LOOP_VALUE_BYTES_MAX;
+}
+
+Status eval_run_argument(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
+{
+    Status st = eval_run(worker, eval, in, out);
+
+    return st == OK && is_too_large_for_loop(worker, *out, in->rows_count) ? STATUS_TO_POOL : st;
+}
+
+/* For a function that reads only a part of its first argument: the position from which on its
+   other arguments add up to the length of that part. 0 for other functions. */
+static uint32_t part_length_at(const Expr *expr)
+{
+    switch (expr->kind == EXPR_FUNC ? expr->func.info->oid : OID_INVALID) {
+    case 720:  /* octet_length(bytea) */
+    case 1374: /* octet_length(text) */
+    case 2010: /* length(bytea) */
+    case 877:  /* substr(text, int, int) */
+    case 936:  /* substring(text, int, int) */
+    case 3060: /* left */ return 1;
+    case 721:  /* get_byte */
+    case 2012: /* substring(bytea, int, int) */
+    case 2085: /* substr(bytea, int, int) */ return 2;
+    default: return 0;
+    }
+}
+
+/* REQUIRES: all arguments are evaluated, and part_length_at is not 0. */
+static bool reads_little(const Eval *eval, uint32_t rows)
+{
+    uint64_t length = 0;
+
+    for (uint32_t i = part_length_at(eval->expr); i < eval->args_count; i++) {
+        const Vector *count = eval->vectors[i];
+
+        if (count->form != VECTOR_CONST || vector_is_null(count, 0))
+            return false;
+        length += (uint32_t)vector_at(count, int32_t, 0); /* a negative one counts from the end */
+    }
+    return length * rows <= LOOP_VALUE_BYTES_MAX;
 }
 
 Status eval_args(Worker *worker, Eval *eval, const Batch *in, bool *constant)
 {
     Status st = OK;
-    bool all = eval->foldable;
+    bool all = eval->foldable, has_large = false;
 
     for (uint32_t i = 0; i < eval->args_count; i++) {
         if (UNLIKELY(i % 1024 == 1023))
             TRY(ctx_check_cancel(worker->ctx));
-        TRY(eval_run_argument(worker, eval->args[i], in, &eval->vectors[i]));
+        TRY(eval_run(worker, eval->args[i], in, &eval->vectors[i]));
         all &= eval->vectors[i]->form == VECTOR_CONST;
+        has_large |= is_too_large_for_loop(worker, eval->vectors[i], in->rows_count);
+        if (UNLIKELY(has_large) && part_length_at(eval->expr) == 0)
+            return STATUS_TO_POOL;
     }
+    if (UNLIKELY(has_large) && !reads_little(eval, in->rows_count))
+        return STATUS_TO_POOL;
     *constant = all;
 done:
     return st;
