@@ -62,6 +62,21 @@ def test_a_slice_does_not_copy_the_value(program):
         expect(grown < count * size / 8, f"the look-ups take {grown} more bytes")
 
 
+def test_a_large_row_of_a_file_is_not_copied_from_the_row_cache(program):
+    with Server(program, "--row-group-rows", "3") as server, Client(server) as c:
+        c.rows("CREATE TABLE t (id int PRIMARY KEY, body text)")
+        c.rows("INSERT INTO t SELECT i, repeat(i::text, CASE i WHEN 1 THEN 100000 ELSE 10 END) FROM generate_series(1, 9) i")
+        c.rows("VACUUM t")
+        for key, length, is_cached in (1, 100000, False), (2, 10, True):
+            read = f"SELECT length(body), right(body, 2) FROM t WHERE id = {key}"
+            for _ in range(10):
+                expect(c.rows(read) == [[str(length), f"{key}{key}"]], read)
+            plan = str(c.rows(f"EXPLAIN ANALYZE {read}"))
+            expect(("Spot Cache Hits" in plan) == is_cached, plan)
+        c.rows("UPDATE t SET body = 'new' WHERE id = 1; CHECKPOINT")
+        expect(c.value("SELECT body FROM t WHERE id = 1") == "new", "a newer version")
+
+
 def test_vacuum_returns_the_space_of_deleted_values(program):
     with Server(program, "--autovacuum", "off") as server, Client(server) as c:
         c.rows("CREATE TABLE t (id int PRIMARY KEY, body bytea)")

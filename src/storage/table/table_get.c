@@ -9,6 +9,10 @@
 #include "storage/table/stored_keys.h"
 #include "storage/table/table_int.h"
 
+/* A hit in the hot-row cache copies the row, but cached columns are read in place. While those have
+   room, a large row of a file is cached only as this mark, which no row equals (OVERFLOW-1). */
+#define LARGE_ROW_MARK OVERFLOW_STUB_MAGIC
+
 /* What the delta store says of a key. */
 typedef struct Found {
     const DeltaVersion *version; /* NULL: no version that counts */
@@ -92,18 +96,29 @@ done:
     return st;
 }
 
-static bool get_cached(Scope *scope, SpotRead *read, RowCache *cache, const RowProbe *probe,
-                       Str *row)
+typedef enum Cached { CACHED_NOTHING, CACHED_ROW, CACHED_MARK } Cached;
+
+static Cached get_cached(Scope *scope, SpotRead *read, RowCache *cache, const RowProbe *probe,
+                         Str *row)
 {
     if (cache == NULL)
-        return false;
+        return CACHED_NOTHING;
     if (!row_cache_get(cache, scope, probe, row)) {
         spot_read_missed(read);
-        return false;
+        return CACHED_NOTHING;
     }
+    if (str_equal(*row, LARGE_ROW_MARK))
+        return CACHED_MARK;
     read->hits++;
     snapshot_count(read->snapshot, COUNT_SPOT, 1);
-    return true;
+    return CACHED_ROW;
+}
+
+static Str as_cached(const RosFile *file, Str row)
+{
+    bool is_large = row.len >= OVERFLOW_INSERT_BYTES;
+
+    return is_large && column_cache_is_roomy(file->store->cache) ? LARGE_ROW_MARK : row;
 }
 
 /* The hot-row cache and tier 3; also tier 5 for a row that the cache wants. where->file stays set
@@ -124,7 +139,7 @@ static Status get_stored(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace 
     where->file = NULL;
     if (where->ask_wos) {
         probe.stored_ts = MIN(MAX(where->file_ts, snapshot->view->stored_ts), snapshot->read_ts);
-        *found = get_cached(scope, read, cache, &probe, row);
+        *found = get_cached(scope, read, cache, &probe, row) == CACHED_ROW;
         if (*found)
             goto done;
         TRY(wos_get(ctx, scope, snapshot->view->wos, at->relation, at->key, snapshot->read_ts,
@@ -146,17 +161,19 @@ static Status get_stored(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace 
     probe.is_in_file = true;
     probe.file_id = file->id;
     probe.stored_ts = where->file_ts;
-    *found = get_cached(scope, read, cache, &probe, row);
+    Cached cached = get_cached(scope, read, cache, &probe, row);
+    *found = cached == CACHED_ROW;
     if (*found)
         goto done;
-    if (!may_admit || !row_cache_admits(cache, &probe)) {
+    bool stays_marked = cached == CACHED_MARK && column_cache_is_roomy(file->store->cache);
+    if (stays_marked || !may_admit || !row_cache_admits(cache, &probe)) {
         where->file = file;
         goto done;
     }
     TRY(get_from_file(ctx, scope, file, at->key, row, found));
     snapshot_count(snapshot, COUNT_FILES, *found);
     if (*found)
-        row_cache_put(cache, &probe, where->file_ts, *row);
+        row_cache_put(cache, &probe, where->file_ts, as_cached(file, *row));
 done:
     return st;
 }
