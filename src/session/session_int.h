@@ -85,6 +85,7 @@ typedef struct Request {
     Scope *scope;
     bool parsed, running, on_loop;
     Str text;
+    struct SharedText *shared_text; /* a copy of `text` for the statements that it prepares */
     AstList statements;
     uint32_t at;
     bool committing; /* the transaction has been committed, the log is awaited */
@@ -162,7 +163,7 @@ struct Session {
     ARRAY(struct EarlierValue) earlier_values; /* what the statement has replaced in those two */
     Oid earlier_sequence;
     Mutex sequence_mutex; /* guards the four above: nextval may run on workers */
-    Timestamp shown_ts;   /* txn_shown_ts of the transactions that it has rolled back */
+    Timestamp shown_ts;   /* txn_shown_ts of its transactions that ended without a sync */
     DurableWaiter durable;
     bool leads_flushes;
     _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed, 3 unknown */
