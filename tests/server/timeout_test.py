@@ -6,6 +6,8 @@ statement ends within 100 ms (its answer may be late on a busy machine: the test
     tests/server/timeout_test.py DBASPOT [TEST...]
 """
 
+import contextlib
+import pathlib
 import sys
 import time
 
@@ -18,12 +20,22 @@ PATIENCE_SECONDS = 5
 LONG = "SELECT count(*) FROM generate_series(1, 100000) a, generate_series(1, 100000) b"
 
 
+def pool_threads(server):
+    """How many threads the server's pool has."""
+    count = 0
+    for name in pathlib.Path(f"/proc/{server.process.pid}/task").glob("*/comm"):
+        with contextlib.suppress(OSError):  # it has just ended
+            count += name.read_text() == "dbaspot-pool\n"
+    return count
+
+
 def prepare(program):
     """A server with a table of two rows."""
     server = Server(program)
     with Client(server) as c:
         c.rows("CREATE TABLE rows2 (a int PRIMARY KEY, b int)")
         c.rows("INSERT INTO rows2 VALUES (1, 0), (2, 0)")
+    server.first_pool_threads = pool_threads(server)
     return server
 
 
@@ -281,13 +293,9 @@ def test_long_statements_do_not_keep_others_waiting(server):
 
 def test_threads_go_when_sleepers_are_gone(server):
     """The pool's extra threads end."""
-    def threads():
-        with open(f"/proc/{server.process.pid}/status", encoding="ascii") as status:
-            return [int(s.split()[1]) for s in status if s.startswith("Threads:")][0]
-
     with Client(server) as c:
         c.value("SELECT count(*) FROM generate_series(1, 10000)")
-        wait_for(lambda: threads() < 30, "the threads' end")
+        wait_for(lambda: pool_threads(server) <= server.first_pool_threads, "the threads' end")
 
 
 if __name__ == "__main__":
