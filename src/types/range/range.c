@@ -10,16 +10,7 @@
 #include "types/datetime.h"
 #include "types/key.h"
 
-enum {
-    BOUND_INCLUSIVE = 1,
-    BOUND_INFINITE = 2,
-    /* On a lower bound: all spans from this one on have its size, but the last may be shorter. It
-       is only a hint, which earlier releases neither set nor read. */
-    BOUND_EVEN_SPANS = 4,
-};
-
-/* Stepping over fewer spans costs less than a comparison or two. */
-#define EVEN_SPANS_MIN 16
+enum { BOUND_INCLUSIVE = 1, BOUND_INFINITE = 2 };
 
 Oid range_type_over(Oid subtype)
 {
@@ -106,9 +97,9 @@ static void skip_spans(RangeReader *reader, size_t count)
 
         if (next >= end)
             break;
-        if ((*at & BOUND_EVEN_SPANS) || (!phys_has_payload(phys) && !(*at & BOUND_INFINITE))) {
-            size_t size = (size_t)(next - at);
-            at += MIN(count, (size_t)(end - at - 1) / size) * size;
+        if (!phys_has_payload(phys) && !(*at & BOUND_INFINITE)) {
+            size_t span_bytes = (size_t)(next - at);
+            at += MIN(count, (size_t)(end - at - 1) / span_bytes) * span_bytes;
             break;
         }
         at = next;
@@ -286,31 +277,6 @@ static int compare_spans(const void *left, const void *right)
     return order ? order : range_compare_bounds(&a->upper, &b->upper);
 }
 
-static size_t bound_bytes(const RangeBound *bound)
-{
-    return bound->value.is_null ? 1 : 1 + sizeof(uint32_t) + datum_flat_bytes(&bound->value).len;
-}
-
-static size_t span_bytes(const RangeSpan *span)
-{
-    return bound_bytes(&span->lower) + bound_bytes(&span->upper);
-}
-
-/* The first span that gets BOUND_EVEN_SPANS, or the number of spans. */
-static uint32_t first_even_span(const RangeSpans *spans, Oid bound_type)
-{
-    if (spans->count < EVEN_SPANS_MIN || !phys_has_payload(type_phys(sql_type(bound_type))))
-        return spans->count;
-    uint32_t first = spans->count - 2;
-    size_t bytes = span_bytes(&spans->data[first]);
-
-    if (span_bytes(&array_last(spans)) > bytes)
-        return spans->count;
-    while (first > 0 && span_bytes(&spans->data[first - 1]) == bytes)
-        first--;
-    return first;
-}
-
 Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out)
 {
     Status st = OK;
@@ -333,14 +299,9 @@ Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out)
     }
     spans->count = kept;
     strbuf_append(&bytes, &bound_type, sizeof bound_type);
-    uint32_t first_even = first_even_span(spans, bound_type);
     for (uint32_t i = 0; i < kept; i++) {
-        size_t flags_at = bytes.len;
-
         TRY(is_long ? ctx_check_cancel(ctx) : OK);
         write_bound(&bytes, &spans->data[i].lower);
-        if (i >= first_even)
-            bytes.ptr[flags_at] |= BOUND_EVEN_SPANS;
         write_bound(&bytes, &spans->data[i].upper);
     }
     TRY(type_keep_bytes(ctx, scope, strbuf_str(&bytes), out));
