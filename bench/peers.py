@@ -338,7 +338,8 @@ class Duckdb:
 
         del program
         self.path = os.path.join(directory, "duck.db")
-        self._conn = duckdb.connect(self.path, config={"threads": threads})
+        self._conn = duckdb.connect(self.path, config={"threads": threads,
+                                                       "autoinstall_known_extensions": False})
         self.release = duckdb.__version__
 
     def version(self):

@@ -8,7 +8,7 @@ SELECT 'id' || lpad((a % 100)::text, 3, '0') AS id1, 'id' || lpad((b % 100)::tex
        ((c + f) % 100000007)::float8 / 1000000 AS v3, n
 FROM (SELECT n, h * h % 2147483629 AS a, h * h % 2147483587 AS b, h * h % 2147483579 AS c,
              h * h % 2147483563 AS d, h * h % 2147483549 AS e, h * h % 2147483543 AS f
-      FROM (SELECT i AS n, i * 1103515245 % 2147483647 AS h
+      FROM (SELECT i AS n, (i + :seed - 1) * 1103515245 % 2147483647 AS h
             FROM generate_series(1::bigint, :rows) s(i)) hashed) drawn;
 
 -- The left side of the joins. Nine of ten keys have a partner.
