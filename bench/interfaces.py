@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The ways in which statements.py reaches a database: dbaspot through the wire protocol, HTTP or its
-Python package, and DuckDB in this process. Drivers are imported when they are needed."""
+"""How statements.py reaches a database: dbaspot through the wire protocol, HTTP or its Python
+package, and DuckDB in this process. Drivers are imported when they are needed."""
 
 import abc
 import contextlib
@@ -77,8 +77,12 @@ class Wire(Client):
 
     def __init__(self, options: Options) -> None:
         super().__init__(options)
-        self.server = peers.Dbaspot(options.directory, options.threads, options.program, flags=self.flags)
-        self.server.execute("SELECT").connection.prepare_threshold = None  # `answer` changes its columns
+        self.server = peers.Dbaspot(
+            options.directory, options.threads, options.program, flags=self.flags
+        )
+        self.server.execute(
+            "SELECT"
+        ).connection.prepare_threshold = None  # `answer` changes its columns
         self.clock = ctypes.c_int()
         ctypes.CDLL(None).clock_getcpuclockid(self.server.pid(), ctypes.byref(self.clock))
 
@@ -105,10 +109,14 @@ class Http(Wire):
     def __init__(self, options: Options) -> None:
         super().__init__(options)
         self.server.execute("ALTER ROLE postgres PASSWORD 'bench'")
-        port = re.findall(r"serving http://127\.0\.0\.1:(\d+)", Path(self.server.log).read_text())[0]
+        port = re.findall(r"serving http://127\.0\.0\.1:(\d+)", Path(self.server.log).read_text())[
+            0
+        ]
         self.connection = http.client.HTTPConnection("127.0.0.1", int(port))
         self.headers: dict[str, str] = {}
-        self.headers["Authorization"] = "Bearer " + self.post("/v1/login", user="postgres", password="bench")["token"]
+        self.headers["Authorization"] = (
+            "Bearer " + self.post("/v1/login", user="postgres", password="bench")["token"]
+        )
         self.prefix = "/v1"
 
     def post(self, route: str, **body: str) -> Any:
@@ -150,7 +158,8 @@ class Embedded(Client):
             (package / source.name).symlink_to(source)
         sys.path.insert(0, str(package.parent))
         self.connection = importlib.import_module("dbaspot").connect(
-            os.path.join(options.directory, "dbaspot"), autocommit=True, threads=options.threads)
+            os.path.join(options.directory, "dbaspot"), autocommit=True, threads=options.threads
+        )
 
     def fetch(self, statement: str) -> Any:
         cursor = self.connection.execute(statement)
@@ -190,4 +199,9 @@ class Duckdb(Client):
         self.peer.stop()
 
 
-DBASPOT: dict[str, Callable[[Options], Client]] = {"wire": Wire, "python": Embedded, "arrow": Embedded, "http": Http}
+DBASPOT: dict[str, Callable[[Options], Client]] = {
+    "wire": Wire,
+    "python": Embedded,
+    "arrow": Embedded,
+    "http": Http,
+}

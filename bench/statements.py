@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs a folder's statements on dbaspot and DuckDB in turns, and compares the answers.
 
-schema.sql generates the data. In it and in queries.sql, :rows is the size, :seed the seed and :files
-a directory. In queries.sql, blank lines separate the cases. A case is `-- NAME` and the timed statement,
-followed by any of these sections:
+schema.sql generates the data. In it and in queries.sql, :rows is the size, :seed the seed and
+:files a directory. In queries.sql, blank lines separate the cases. A case is `-- NAME` and the
+timed statement, followed by any of these sections:
 
     -- duckdb    the statement in DuckDB's dialect
     -- summary   aggregates to compare; the result goes to a temporary table instead of the client
     -- before    statements that prepare each run
-    -- check     statements that end with a query to compare; the case runs even if it is not selected
+    -- check     statements that end with a query to compare; the case runs even if not selected
 """
 
 import argparse
@@ -51,7 +51,9 @@ class Sample(NamedTuple):
 def parse_cases(text: str) -> Iterator[Case]:
     for block in text.split("\n\n")[1:]:  # the first describes the file
         title, body = block.split("\n", 1)
-        statement, *rest = re.split(r"^-- (duckdb|summary|before|check)\n", body, flags=re.MULTILINE)
+        statement, *rest = re.split(
+            r"^-- (duckdb|summary|before|check)\n", body, flags=re.MULTILINE
+        )
         sections = {name: sql.strip(";\n") for name, sql in zip(rest[::2], rest[1::2], strict=True)}
         yield Case(title.removeprefix("-- "), statement.strip(";\n"), **sections)
 
@@ -78,7 +80,9 @@ def measure(client: interfaces.Client, case: Case) -> tuple[Sample, list[Any]]:
             client.execute(statement)
         else:
             result = client.fetch(statement)
-        sample = Sample((time.perf_counter() - started) * 1000, (client.processor_seconds() - used) * 1000)
+        sample = Sample(
+            (time.perf_counter() - started) * 1000, (client.processor_seconds() - used) * 1000
+        )
         if case.summary:
             result = client.fetch(f"SELECT count(*), {case.summary} FROM answer")
             client.execute("DROP TABLE answer")
@@ -90,13 +94,15 @@ def measure(client: interfaces.Client, case: Case) -> tuple[Sample, list[Any]]:
 
 
 def agree(found: Any, wanted: Any) -> bool:
-    """`wanted` is DuckDB's value. HTTP sends many types as text, and sums of floats depend on their order."""
+    """`wanted` is DuckDB's value. HTTP sends many types as text, and float sums vary."""
     if found is None or wanted is None or found == wanted:
         return bool(found == wanted)
     if isinstance(wanted, float | decimal.Decimal):
         return math.isclose(float(found), wanted, rel_tol=1e-9, abs_tol=1e-9)
     if isinstance(wanted, datetime.date):
-        return datetime.datetime.fromisoformat(str(found)) == datetime.datetime.fromisoformat(str(wanted))
+        return datetime.datetime.fromisoformat(str(found)) == datetime.datetime.fromisoformat(
+            str(wanted)
+        )
     if isinstance(wanted, int):
         return decimal.Decimal(found) == wanted
     with contextlib.suppress(ValueError):
@@ -124,24 +130,43 @@ def run_case(clients: list[interfaces.Client], case: Case, repeats: int) -> dict
             answers.clear()
         return sample
 
-    return {client.name: samples for client, samples in common.in_turns(clients, repeats, run).items()}
+    return {
+        client.name: samples for client, samples in common.in_turns(clients, repeats, run).items()
+    }
 
 
 def ratios_of(samples: dict[str, list[Sample]]) -> list[float]:
     """dbaspot's median elapsed time and processor time, over DuckDB's."""
-    ours, theirs = ([statistics.median(times) for times in zip(*samples[name], strict=True)] for name in PEERS)
+    ours, theirs = (
+        [statistics.median(times) for times in zip(*samples[name], strict=True)] for name in PEERS
+    )
     return [first / second for first, second in zip(ours, theirs, strict=True)]
 
 
 def parse_arguments(description: str | None, rows: int) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=description, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("cases", nargs="?", default="", help="a regular expression for their names")
-    parser.add_argument("--rows", type=int, default=rows, help="a multiple of 10,000 (default: %(default)s)")
+    parser.add_argument(
+        "--rows", type=int, default=rows, help="a multiple of 10,000 (default: %(default)s)"
+    )
     parser.add_argument("--tenfold", action="store_true", help="ten times as many rows")
-    parser.add_argument("--seed", type=int, default=1, help="of the data, from 0 to 1,000,000 (default: %(default)s)")
-    parser.add_argument("--interface", choices=interfaces.DBASPOT, default="wire",
-                        help="python and arrow are the embedded package, returning tuples or Arrow tables")
-    parser.add_argument("--cpu", action="store_true", help="report processor time, not elapsed time")
+    parser.add_argument(
+        "--seed",
+        type=int,
+        default=1,
+        help="of the data, from 0 to 1,000,000 (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--interface",
+        choices=interfaces.DBASPOT,
+        default="wire",
+        help="python and arrow are the embedded package, returning tuples or Arrow tables",
+    )
+    parser.add_argument(
+        "--cpu", action="store_true", help="report processor time, not elapsed time"
+    )
     common.add_arguments(parser, PEERS)
     args: argparse.Namespace = common.parse_arguments(parser, PEERS)
     args.rows *= 10 if args.tenfold else 1
@@ -151,17 +176,35 @@ def parse_arguments(description: str | None, rows: int) -> argparse.Namespace:
 def main(folder: Path, title: str, description: str | None, rows: int) -> None:
     args = parse_arguments(description, rows)
     common.enter_venv("psycopg", "duckdb", "adbc_driver_manager", "pyarrow")
-    schema, queries = ((folder / name).read_text().replace(":rows", str(args.rows)).replace(":seed", str(args.seed))
-                       for name in ("schema.sql", "queries.sql"))
-    suffix = ("" if args.interface == "wire" else f"-{args.interface}") + ("-tenfold" if args.tenfold else "")
-    report = common.Report(folder.name + suffix, f"{title} on {args.rows:,} rows ({args.interface})",
-                           "milliseconds of processor time" if args.cpu else "milliseconds",
-                           args.peers, less_is_better=True)
+    schema, queries = (
+        (folder / name)
+        .read_text()
+        .replace(":rows", str(args.rows))
+        .replace(":seed", str(args.seed))
+        for name in ("schema.sql", "queries.sql")
+    )
+    suffix = ("" if args.interface == "wire" else f"-{args.interface}") + (
+        "-tenfold" if args.tenfold else ""
+    )
+    report = common.Report(
+        folder.name + suffix,
+        f"{title} on {args.rows:,} rows ({args.interface})",
+        "milliseconds of processor time" if args.cpu else "milliseconds",
+        args.peers,
+        less_is_better=True,
+    )
     ratios: list[list[float]] = []
-    with tempfile.TemporaryDirectory(prefix="dbaspot-bench-") as directory, contextlib.ExitStack() as stack:
-        options = interfaces.Options(directory, len(os.sched_getaffinity(0)), args.dbaspot, args.interface == "arrow")
+    with (
+        tempfile.TemporaryDirectory(prefix="dbaspot-bench-") as directory,
+        contextlib.ExitStack() as stack,
+    ):
+        options = interfaces.Options(
+            directory, len(os.sched_getaffinity(0)), args.dbaspot, args.interface == "arrow"
+        )
         kinds = {"dbaspot": interfaces.DBASPOT[args.interface], "duckdb": interfaces.Duckdb}
-        clients = [stack.enter_context(contextlib.closing(kinds[name](options))) for name in args.peers]
+        clients = [
+            stack.enter_context(contextlib.closing(kinds[name](options))) for name in args.peers
+        ]
         report.versions = {client.name: client.version() for client in clients}
         for client in clients:
             run_script(client, schema)
@@ -176,9 +219,19 @@ def main(folder: Path, title: str, description: str | None, rows: int) -> None:
             if len(samples) == len(PEERS):
                 ratios.append(ratios_of(samples))
                 note = "time {:.2f}, CPU {:.2f}".format(*ratios[-1])
-            report.add(case.name, {name: [sample.processor_ms if args.cpu else sample.elapsed_ms for sample in runs]
-                                   for name, runs in samples.items()}, note)
+            report.add(
+                case.name,
+                {
+                    name: [
+                        sample.processor_ms if args.cpu else sample.elapsed_ms for sample in runs
+                    ]
+                    for name, runs in samples.items()
+                },
+                note,
+            )
     if ratios:
         means = map(statistics.geometric_mean, zip(*ratios, strict=True))
-        report.notes.append("Over DuckDB's, in the geometric mean: time {:.2f}, CPU {:.2f}.".format(*means))
+        report.notes.append(
+            "Over DuckDB's, in the geometric mean: time {:.2f}, CPU {:.2f}.".format(*means)
+        )
     report.write(args.results)
