@@ -38,6 +38,20 @@ static inline bool put_scalar(Vector *out, uint32_t row, Str value)
     return true;
 }
 
+/* The text of a json value that is a part of it already. False for null and for escapes. */
+static bool share_plain(Vector *out, uint32_t row, Str value)
+{
+    if (value.ptr[0] == 'n')
+        return false;
+    if (value.ptr[0] == '"') {
+        value = (Str){value.ptr + 1, value.len - 2};
+        if (memchr(value.ptr, '\\', value.len))
+            return false;
+    }
+    kernel_share_text(out, row, value);
+    return true;
+}
+
 /* Sets the row to the value as text, or NULL for null. */
 static Status put_plain(FuncCall *call, Vector *out, uint32_t row, uint32_t rows, JsonValue value)
 {
@@ -45,7 +59,7 @@ static Status put_plain(FuncCall *call, Vector *out, uint32_t row, uint32_t rows
     StrBuf text;
 
     strbuf_init(&text);
-    if (value.binary && put_scalar(out, row, value.bytes))
+    if (value.binary ? put_scalar(out, row, value.bytes) : share_plain(out, row, value.bytes))
         return OK;
     if (json_kind(value) == JSON_NULL) {
         kernel_set_null(call, out, row, rows);

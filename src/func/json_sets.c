@@ -58,6 +58,8 @@ static Status put(FuncCall *call, Vector *column, uint32_t row, JsonValue value,
         kernel_share_text(column, row, value.bytes);
     } else if (json_kind(value) == JSON_NULL) {
         bitmap_clear(vector_make_validity(column, call->scope, BATCH_ROWS_MAX), row);
+    } else if (value.binary && json_kind(value) == JSON_STRING) {
+        TRY(kernel_put_text(call, column, row, jsonb_string(value.bytes)));
     } else {
         TRY(json_print_plain(call->ctx, &text, value));
         TRY(kernel_put_text(call, column, row, strbuf_str(&text)));

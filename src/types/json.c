@@ -4,6 +4,23 @@
 // json.h.
 #include "types/json.h"
 
+#include "base/lanes.h"
+
+/* The first place from `at` on that holds a quote, a backslash or a control character, or `end`. */
+static ALWAYS_INLINE const char *skip_plain(const char *at, const char *end)
+{
+    for (; end - at >= LANES_COUNT; at += LANES_COUNT) {
+        Lanes bytes = lanes_load(at);
+        uint32_t stops = LANES_WHERE((bytes == '"') | (bytes == '\\') | (bytes < 0x20));
+
+        if (stops)
+            return at + __builtin_ctz(stops);
+    }
+    while (at < end && *at != '"' && *at != '\\' && (unsigned char)*at >= 0x20)
+        at++;
+    return at;
+}
+
 typedef struct Reader {
     const char *at;
     const char *end;
@@ -38,14 +55,12 @@ static bool take_string(Reader *r)
 {
     if (!take(r, '"'))
         return false;
-    while (r->at < r->end) {
+    while ((r->at = skip_plain(r->at, r->end)) < r->end) {
         char c = *r->at++;
         if (c == '"')
             return true;
         if ((unsigned char)c < 0x20)
             return false;
-        if (c != '\\')
-            continue;
         if (r->at == r->end || *r->at == 0 || !strchr("\"\\/bfnrtu", *r->at))
             return false;
         if (*r->at++ == 'u' && !take_hex(r))
@@ -178,9 +193,10 @@ void json_append_escaped(StrBuf *out, Str text)
     size_t start = 0; /* of the bytes that need no escape and are yet to be appended */
 
     for (size_t i = 0; i < text.len; i++) {
+        i = (size_t)(skip_plain(text.ptr + i, text.ptr + text.len) - text.ptr);
+        if (i == text.len)
+            break;
         unsigned char c = (unsigned char)text.ptr[i];
-        if (c >= 0x20 && c != '"' && c != '\\')
-            continue;
         strbuf_append(out, text.ptr + start, i - start);
         start = i + 1;
         if (c == '"' || c == '\\')

@@ -4,6 +4,7 @@
 // so that they are only skipped over here. See json.h.
 #include "types/jsonb.h"
 
+#include "base/lanes.h"
 #include "types/array.h"
 
 static bool is_blank(char c)
@@ -11,46 +12,143 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-Str json_token(Str text)
+static ALWAYS_INLINE const char *skip_blanks(const char *at, const char *end)
 {
-    const char *at = text.ptr;
-    const char *end = text.ptr + text.len;
-
     while (at < end && is_blank(*at))
         at++;
-    const char *start = at;
-    if (at == end)
-        return (Str){end, 0};
-    if (*at == '"') {
-        for (at++; *at != '"'; at++)
-            at += *at == '\\';
-        return (Str){start, (size_t)(at + 1 - start)};
-    }
-    if (memchr("{}[],:", *at, 6))
-        return (Str){start, 1};
-    while (at < end && !is_blank(*at) && !memchr("{}[],:\"", *at, 7))
-        at++;
-    return (Str){start, (size_t)(at - start)};
+    return at;
 }
 
-/* The first value of a text, without what is around it. */
-static Str whole_value(Str text)
+/* The place after the string whose opening quote is at `at`. */
+static ALWAYS_INLINE const char *skip_string(const char *at, const char *end)
 {
-    Str token = json_token(text);
-    const char *start = token.ptr;
-    const char *end = text.ptr + text.len;
-    uint32_t depth = 0;
+    for (at++; end - at >= LANES_COUNT;) {
+        Lanes bytes = lanes_load(at);
+        uint32_t stops = LANES_WHERE((bytes == '"') | (bytes == '\\'));
 
-    for (;;) {
-        if (token.ptr[0] == '{' || token.ptr[0] == '[')
-            depth++;
-        else if (token.ptr[0] == '}' || token.ptr[0] == ']')
-            depth--;
-        const char *next = token.ptr + token.len;
-        if (depth == 0)
-            return (Str){start, (size_t)(next - start)};
-        token = json_token((Str){next, (size_t)(end - next)});
+        if (stops == 0) {
+            at += LANES_COUNT;
+            continue;
+        }
+        at += __builtin_ctz(stops);
+        if (*at == '"')
+            return at + 1;
+        at += 2;
     }
+    for (; *at != '"'; at++)
+        at += *at == '\\';
+    return at + 1;
+}
+
+/* The place after a number, true, false or null. */
+static ALWAYS_INLINE const char *skip_word(const char *at, const char *end)
+{
+    while (at < end && *at != ',' && *at != '}' && *at != ']' && !is_blank(*at))
+        at++;
+    return at;
+}
+
+/* Which of sixteen bytes lie in a string, given its quotes. `inside` is all ones if the first does.
+ */
+static ALWAYS_INLINE uint32_t between_quotes(uint32_t quotes, uint32_t inside)
+{
+    quotes ^= quotes << 1;
+    quotes ^= quotes << 2;
+    quotes ^= quotes << 4;
+    quotes ^= quotes << 8;
+    return quotes ^ inside;
+}
+
+/* Counts the brackets in whole blocks without a backslash. Returns the place after the bracket that
+   makes *depth 0, or else the first place not examined. */
+static const char *skip_blocks(const char *at, const char *end, uint32_t *depth, bool *in_string)
+{
+    uint32_t inside = *in_string ? UINT32_MAX : 0, level = *depth;
+
+    for (; end - at >= LANES_COUNT; at += LANES_COUNT) {
+        Lanes bytes = lanes_load(at), folded = bytes | 32; /* [ and ] become { and } */
+
+        if (LANES_WHERE(bytes == '\\'))
+            break;
+        uint32_t strings = between_quotes(LANES_WHERE(bytes == '"'), inside);
+        uint32_t opening = LANES_WHERE(folded == '{') & ~strings;
+
+        for (uint32_t closing = LANES_WHERE(folded == '}') & ~strings; closing;
+             closing &= closing - 1) {
+            uint32_t place = (uint32_t)__builtin_ctz(closing);
+
+            if (level + (uint32_t)__builtin_popcount(opening & ((1u << place) - 1)) == 1) {
+                *depth = 0;
+                return at + place + 1;
+            }
+            level--;
+        }
+        level += (uint32_t)__builtin_popcount(opening);
+        inside = strings >> (LANES_COUNT - 1) & 1 ? UINT32_MAX : 0;
+    }
+    *depth = level;
+    *in_string = inside != 0;
+    return at;
+}
+
+/* The place after the array or object whose opening bracket is at `at`. */
+static const char *skip_container(const char *at, const char *end)
+{
+    uint32_t depth = 1;
+    bool in_string = false;
+
+    for (at++; depth;) {
+        at = skip_blocks(at, end, &depth, &in_string);
+        for (int i = 0; i < LANES_COUNT && depth; i++) {
+            char c = *at++;
+
+            if (c == '"')
+                in_string = !in_string;
+            else if (in_string)
+                at += c == '\\';
+            else if (c == '{' || c == '[')
+                depth++;
+            else if (c == '}' || c == ']')
+                depth--;
+        }
+    }
+    return at;
+}
+
+static ALWAYS_INLINE const char *skip_value(const char *at, const char *end)
+{
+    if (*at == '"')
+        return skip_string(at, end);
+    return *at == '{' || *at == '[' ? skip_container(at, end) : skip_word(at, end);
+}
+
+Str json_token(Str text)
+{
+    const char *end = text.ptr + text.len;
+    const char *at = skip_blanks(text.ptr, end);
+
+    if (at == end)
+        return (Str){end, 0};
+    switch (*at) {
+    case '{':
+    case '}':
+    case '[':
+    case ']':
+    case ',':
+    case ':': return (Str){at, 1};
+    case '"': return (Str){at, (size_t)(skip_string(at, end) - at)};
+    default: return (Str){at, (size_t)(skip_word(at, end) - at)};
+    }
+}
+
+static Str without_blanks(Str text)
+{
+    const char *end = text.ptr + text.len;
+    const char *start = skip_blanks(text.ptr, end);
+
+    while (end > start && is_blank(end[-1]))
+        end--;
+    return (Str){start, (size_t)(end - start)};
 }
 
 static int hex_of(char c)
@@ -139,7 +237,7 @@ done:
 
 JsonValue json_value(Str bytes, bool binary)
 {
-    return (JsonValue){binary ? bytes : whole_value(bytes), binary};
+    return (JsonValue){binary ? bytes : without_blanks(bytes), binary};
 }
 
 JsonKind json_kind(JsonValue value)
@@ -164,37 +262,26 @@ void json_walk(JsonWalk *walk, JsonValue container)
         walk->rest = (Str){container.bytes.ptr + 1, container.bytes.len - 1};
 }
 
-/* Cuts the next token off the text. */
-static Str take_token(JsonWalk *walk)
-{
-    Str token = json_token(walk->rest);
-    const char *end = walk->rest.ptr + walk->rest.len;
-
-    walk->rest.ptr = token.ptr + token.len;
-    walk->rest.len = (size_t)(end - walk->rest.ptr);
-    return token;
-}
-
 /* The next value of a text; its key as written. False at the end. */
-static bool next_text(JsonWalk *walk, Str *key, JsonValue *out)
+static ALWAYS_INLINE bool next_text(JsonWalk *walk, Str *key, JsonValue *out)
 {
-    Str before = walk->rest;
-    Str token = take_token(walk);
-
-    if (token.ptr[0] == '}' || token.ptr[0] == ']')
-        return false;
-    if (token.ptr[0] == ',')
-        before = walk->rest;
-    walk->rest = before;
-    if (walk->container.bytes.ptr[0] == '{') {
-        *key = take_token(walk);
-        take_token(walk); /* the colon */
-    }
-    out->bytes = whole_value(walk->rest);
-    out->binary = false;
     const char *end = walk->rest.ptr + walk->rest.len;
-    walk->rest.ptr = out->bytes.ptr + out->bytes.len;
-    walk->rest.len = (size_t)(end - walk->rest.ptr);
+    const char *at = skip_blanks(walk->rest.ptr, end);
+
+    if (at == end || *at == '}' || *at == ']')
+        return false;
+    if (*at == ',')
+        at = skip_blanks(at + 1, end);
+    if (walk->container.bytes.ptr[0] == '{') {
+        const char *after_key = skip_string(at, end);
+        const char *colon = skip_blanks(after_key, end);
+
+        *key = (Str){at, (size_t)(after_key - at)};
+        at = skip_blanks(colon + 1, end);
+    }
+    const char *after = skip_value(at, end);
+    *out = (JsonValue){{at, (size_t)(after - at)}, false};
+    walk->rest = (Str){after, (size_t)(end - after)};
     walk->at++;
     return true;
 }
@@ -245,7 +332,7 @@ Status json_member(Ctx *ctx, JsonValue object, Str key, JsonValue *out, bool *fo
     JsonWalk walk;
     JsonValue item;
     StrBuf name;
-    Str quoted;
+    Str quoted = STR("\"\"");
     uint32_t at;
 
     *found = false;
@@ -259,10 +346,16 @@ Status json_member(Ctx *ctx, JsonValue object, Str key, JsonValue *out, bool *fo
         goto done;
     }
     json_walk(&walk, object);
+    bool has_escapes = memchr(object.bytes.ptr, '\\', object.bytes.len) != NULL;
     while (next_text(&walk, &quoted, &item)) {
-        strbuf_clear(&name);
-        TRY(json_append_unquoted(ctx, &name, quoted));
-        if (str_equal(strbuf_str(&name), key)) {
+        Str plain = {quoted.ptr + 1, quoted.len - 2};
+
+        if (has_escapes && memchr(plain.ptr, '\\', plain.len)) {
+            strbuf_clear(&name);
+            TRY(json_append_unquoted(ctx, &name, quoted));
+            plain = strbuf_str(&name);
+        }
+        if (str_equal(plain, key)) {
             *out = item;
             *found = true;
         }
