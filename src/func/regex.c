@@ -5,6 +5,7 @@
 // callout before each item keeps cancellable.
 #include "func/regex.h"
 
+#include "base/find.h"
 #include "base/map.h"
 #include "base/memory.h"
 #include "func/regex_nfa.h"
@@ -24,6 +25,8 @@
 #define SEARCH_NS_PER_BYTE      50
 #define CALLOUTS_PER_CLOCK      8u
 #define CALLOUT_WORK            16u
+/* PCRE2 itself looks for single characters that a match needs. */
+#define REQUIRED_BYTES_MIN      3u
 
 enum { CALLOUT_START = 1, CALLOUT_END = 2 };
 
@@ -38,6 +41,7 @@ struct Regex {
     RegexTranslation translation;
     RegexSpan *spans;
     Str pattern;      /* PCRE2's */
+    Str required;     /* a part of every match; may be empty */
     uint32_t options; /* it was compiled with */
     RegexNfa *nfa;
     StrMap *atoms;  /* by their text */
@@ -48,6 +52,7 @@ struct RegexAtom {
     Regex *regex;
     pcre2_code *code;
     bool constraint;
+    bool is_anchor;
     int8_t ascii[128]; /* 1 matches, -1 does not, 0 not tried */
 };
 
@@ -148,6 +153,29 @@ static Status compile_backtracking(Ctx *ctx, Regex *regex)
     return regex->watched ? OK : refused(ctx, error);
 }
 
+/* The longest run of literal ASCII characters in the outermost branch. */
+static Str find_required(const Regex *regex)
+{
+    const RegexNode *root = regex->translation.root;
+    Str longest = {0};
+
+    if (root->kind != REGEX_BRANCH || regex->translation.flags.ignore_case)
+        return longest;
+    char *bytes = scope_alloc(regex->scope, regex->pattern.len + 1);
+    Str run = {bytes, 0};
+    for (const RegexNode *node = root->first; node; node = node->next) {
+        if (node->kind == REGEX_PLAIN && node->literal) {
+            *bytes++ = node->literal;
+            run.len++;
+        } else {
+            run = (Str){bytes, 0};
+        }
+        if (run.len > longest.len)
+            longest = run;
+    }
+    return longest;
+}
+
 Status regex_compile(Ctx *ctx, Scope *scope, Str pattern, RegexFlags flags, Regex **out)
 {
     Status st = OK;
@@ -164,6 +192,7 @@ Status regex_compile(Ctx *ctx, Scope *scope, Str pattern, RegexFlags flags, Rege
     TRY(regex_translate(ctx, scope, pattern, flags, &text, translation));
     TRY(open_contexts(ctx, regex));
     regex->pattern = str_copy(scope, strbuf_str(&text));
+    regex->required = find_required(regex);
     regex->options = PCRE2_UTF | PCRE2_UCP | PCRE2_NO_UTF_CHECK | PCRE2_DOLLAR_ENDONLY |
                      PCRE2_NEVER_BACKSLASH_C |
                      (translation->flags.ignore_case ? PCRE2_CASELESS : 0);
@@ -210,8 +239,14 @@ Status regex_atom_compile(Ctx *ctx, Regex *regex, const RegexNode *node, RegexAt
     scope_defer(regex->scope, free_code, code);
     *out = scope_new(regex->scope, RegexAtom);
     **out = (RegexAtom){.regex = regex, .code = code, .constraint = node->constraint};
+    (*out)->is_anchor = str_equal(text, STR("\\A")) || str_equal(text, STR("\\z"));
     strmap_put(regex->atoms, text, *out);
     return OK;
+}
+
+bool regex_atom_is_anchor(const RegexAtom *atom)
+{
+    return atom->is_anchor;
 }
 
 bool regex_atom_matches(RegexAtom *atom, Str text, size_t at)
@@ -360,6 +395,10 @@ done:
 
 Status regex_test(Ctx *ctx, Regex *regex, Str text, bool *out)
 {
+    if (regex->required.len >= REQUIRED_BYTES_MIN && str_find(text, regex->required) == NULL) {
+        *out = false;
+        return ctx_charge(ctx, text.len);
+    }
     Status st = find_match(&(Search){.ctx = ctx, .regex = regex, .text = text});
 
     *out = regex->spans[0].end != REGEX_NO_MATCH;

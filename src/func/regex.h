@@ -58,6 +58,7 @@ typedef struct RegexNode {
     uint32_t from, to;
     uint32_t group;
     int low, high;
+    char literal; /* of a PLAIN node that is one given ASCII character; else 0 */
     bool prefers_short;
     bool captures;        /* itself or inside */
     bool constraint;      /* matches no characters; of a GROUP: lookaround */
@@ -84,5 +85,7 @@ Status regex_translate(Ctx *ctx, Scope *scope, Str pattern, RegexFlags flags, St
 typedef struct RegexAtom RegexAtom;
 Status regex_atom_compile(Ctx *ctx, Regex *regex, const RegexNode *node, RegexAtom **out);
 bool regex_atom_matches(RegexAtom *atom, Str text, size_t at);
+/* Whether it is a constraint that holds only at the start or only at the end of the text. */
+bool regex_atom_is_anchor(const RegexAtom *atom);
 
 #endif

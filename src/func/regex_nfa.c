@@ -2,15 +2,20 @@
 //
 // See regex_nfa.h. A part is compiled from its continuation backwards, so that no jump needs
 // patching. Threads are kept in order of their start, which makes the first to reach a state the
-// leftmost one.
+// leftmost one. Anchored scans remember their steps over ASCII characters, which makes a lazy DFA.
 #include "func/regex_nfa.h"
 
 #include "base/array.h"
 #include "types/vector.h"
 
-#define STATES_MAX 500000u
+#define STATES_MAX       500000u
 /* Work charged for one thread and character. */
-#define STEP_WORK  16u
+#define STEP_WORK        16u
+/* The DFA starts after so many steps, so that a pattern that is used once does not pay for it. */
+#define DFA_STEPS_MIN    256u
+#define DFA_STATES_MAX   256u
+#define DFA_THREADS_MAX  128u
+#define DFA_CHARGE_BYTES 65536u
 
 typedef enum StateKind {
     STATE_ACCEPT,
@@ -33,6 +38,15 @@ typedef struct NfaThread {
     size_t start;
 } NfaThread;
 
+/* The threads that are alive at some place of an anchored scan. */
+typedef struct DfaState {
+    struct DfaState *after[128]; /* by ASCII character; NULL: not known yet */
+    struct DfaState *next;       /* of the same program */
+    bool accepts;
+    uint32_t count;
+    uint32_t states[];
+} DfaState;
+
 typedef struct Program {
     struct Program *next;
     RegexPart part;
@@ -43,13 +57,16 @@ typedef struct Program {
     NfaThread *threads, *spare;
     uint32_t threads_count;
     uint32_t *stack;
+    bool looks_around; /* a step depends on other characters than the one it passes */
+    DfaState *dfa_states;
+    DfaState *dfa_entries[2]; /* by whether the scan begins at the start of the text */
 } Program;
 
 struct RegexNfa {
     Scope *scope;
     Regex *regex;
     Program *programs;
-    uint32_t states_count; /* of all programs */
+    uint32_t states_count, dfa_states_count; /* of all programs */
 };
 
 typedef struct Machine {
@@ -78,6 +95,9 @@ static Status add_state(Machine *m, State state, uint32_t *entry)
     if (++m->nfa->states_count > STATES_MAX)
         return error_raise(m->ctx, E_INVALID_REGULAR_EXPRESSION,
                            "invalid regular expression: regular expression is too complex");
+    m->program->looks_around |=
+        state.kind == STATE_LOOKAROUND ||
+        (state.kind == STATE_CONSTRAINT && !regex_atom_is_anchor(state.atom));
     state.next = *entry;
     *entry = m->program->states.count;
     array_push(m->nfa->scope, &m->program->states, state);
@@ -269,22 +289,143 @@ done:
     return st;
 }
 
+// --- the lazy DFA -------------------------------------------------------------------------------
+
+static bool has_threads(const DfaState *state, const Program *p)
+{
+    if (state->count != p->threads_count)
+        return false;
+    for (uint32_t i = 0; i < state->count; i++) {
+        if (state->states[i] != p->threads[i].state)
+            return false;
+    }
+    return true;
+}
+
+/* The DFA state for the result of the last step; NULL if the DFA is full. */
+static DfaState *remember_threads(const Machine *m)
+{
+    Program *p = m->program;
+    bool accepts = p->states.data[0].visited == p->step;
+    DfaState *state;
+
+    for (state = p->dfa_states; state; state = state->next) {
+        if (state->accepts == accepts && has_threads(state, p))
+            return state;
+    }
+    if (m->nfa->dfa_states_count == DFA_STATES_MAX || p->threads_count > DFA_THREADS_MAX)
+        return NULL;
+    m->nfa->dfa_states_count++;
+    state = scope_alloc(m->nfa->scope, sizeof *state + p->threads_count * sizeof(uint32_t));
+    state->next = p->dfa_states;
+    state->accepts = accepts;
+    state->count = p->threads_count;
+    for (uint32_t i = 0; i < state->count; i++)
+        state->states[i] = p->threads[i].state;
+    return p->dfa_states = state;
+}
+
+static void restore_threads(const Machine *m, const DfaState *state)
+{
+    m->program->threads_count = state->count;
+    for (uint32_t i = 0; i < state->count; i++)
+        m->program->threads[i] = (NfaThread){state->states[i], m->scan->from};
+}
+
+/* Makes a step with the NFA. It keeps all threads, since later scans may want a longer match. */
+static Status learn_step(Machine *m, DfaState *state, unsigned char c, size_t *at)
+{
+    const RegexScan *scan = m->scan;
+    RegexScan longest = *scan;
+
+    longest.shortest = false;
+    restore_threads(m, state);
+    m->scan = &longest;
+    Status st = advance(m, at);
+    m->scan = scan;
+    if (st == OK)
+        state->after[c] = remember_threads(m);
+    return st;
+}
+
+/* Follows known steps towards `stop`, until one is unknown, no thread is left, or the shortest
+   match is found. */
+static DfaState *follow_steps(Machine *m, DfaState *state, size_t stop, size_t *place)
+{
+    const RegexScan *scan = m->scan;
+    const unsigned char *text = (const unsigned char *)scan->text.ptr;
+    size_t at = *place, back = scan->backward;
+
+    while (at != stop && state->count && text[at - back] < 0x80 && state->after[text[at - back]]) {
+        state = state->after[text[at - back]];
+        at = back ? at - 1 : at + 1;
+        if (!state->accepts)
+            continue;
+        note_match(m, scan->from, at);
+        if (!can_improve(m, scan->from))
+            break;
+    }
+    *place = at;
+    return state;
+}
+
+/* Begins an anchored scan, and leaves the threads at *at for the NFA to finish. The DFA never steps
+   onto either end of the text, where anchors hold. REQUIRES: from is neither `to` nor the end. */
+static Status run_dfa(Machine *m, size_t *at)
+{
+    Status st = OK;
+    const RegexScan *scan = m->scan;
+    DfaState **entry = &m->program->dfa_entries[*at == 0], *state = *entry;
+    size_t last = scan->backward ? MAX(scan->to, 1) : MIN(scan->to, scan->text.len - 1);
+
+    if (state == NULL) {
+        TRY(add_threads(m, (NfaThread){m->program->entry, *at}, *at));
+        state = *entry = remember_threads(m);
+    } else if (state->accepts) {
+        note_match(m, *at, *at);
+    }
+    while (state && state->count && *at != last && can_improve(m, scan->from)) {
+        size_t from = *at, left = scan->backward ? from - last : last - from;
+        size_t bytes = MIN(left, DFA_CHARGE_BYTES);
+        unsigned char c = (unsigned char)scan->text.ptr[from - scan->backward];
+
+        if (c >= 0x80)
+            break;
+        if (state->after[c]) {
+            state = follow_steps(m, state, scan->backward ? from - bytes : from + bytes, at);
+            TRY(ctx_charge(m->ctx, scan->backward ? from - *at : *at - from));
+            continue;
+        }
+        TRY(learn_step(m, state, c, at));
+        state = state->after[c];
+    }
+    if (state)
+        restore_threads(m, state);
+done:
+    return st;
+}
+
 Status regex_nfa_scan(Ctx *ctx, RegexNfa *nfa, RegexPart part, const RegexScan *scan,
                       RegexSpan *out)
 {
     Status st = OK;
     Machine m = {.ctx = ctx, .nfa = nfa, .scan = scan, .best = {REGEX_NO_MATCH, REGEX_NO_MATCH}};
+    size_t at = scan->from;
 
     TRY(find_program(&m, part));
     m.program->threads_count = 0;
     m.program->step++;
-    for (size_t at = scan->from;;) {
-        bool searching = scan->unanchored && m.best.end == REGEX_NO_MATCH;
-        if (searching || at == scan->from)
-            TRY(add_threads(&m, (NfaThread){m.program->entry, at}, at));
-        if (at == scan->to || (m.program->threads_count == 0 && !searching))
+    if (!scan->unanchored && !m.program->looks_around && m.program->step > DFA_STEPS_MIN &&
+        at != scan->to && at != scan->text.len)
+        TRY(run_dfa(&m, &at));
+    else
+        TRY(add_threads(&m, (NfaThread){m.program->entry, at}, at));
+    while (at != scan->to) {
+        if (m.program->threads_count == 0 && !(scan->unanchored && m.best.end == REGEX_NO_MATCH))
             break;
         TRY(advance(&m, &at));
+        if (scan->unanchored && m.best.end == REGEX_NO_MATCH)
+            TRY(add_threads(&m, (NfaThread){m.program->entry, at}, at));
     }
 done:
     *out = m.best;

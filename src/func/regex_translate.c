@@ -64,7 +64,9 @@ typedef struct Translator {
     uint32_t variable;   /* quantifiers that may match more or less */
     uint32_t lookaround; /* depth of enclosing lookaround groups */
     uint32_t depth;
-    StrBuf atoms; /* of the current bracket: alternatives to its items, each followed by | */
+    StrBuf atoms;     /* of the current bracket: alternatives to its items, each followed by | */
+    uint32_t literal; /* the last one emitted, and its place in `out` */
+    size_t literal_from, literal_to;
 } Translator;
 
 typedef struct Piece {
@@ -176,6 +178,8 @@ static void emit_literal(Translator *t, uint32_t code)
     bool plain = is_alpha(code) || (code >= '0' && code <= '9');
     bool folds_beyond = code >= 0x80 || (code != 0 && strchr("kKsS", (int)code));
 
+    t->literal = code;
+    t->literal_from = t->out->len;
     if (code >= 0x80 && t->result->flags.ignore_case && t->result->flags.ascii)
         strbuf_printf(t->out, "(?-i:\\x{%x})", code);
     else if (folds_beyond && t->result->flags.ignore_case)
@@ -185,6 +189,7 @@ static void emit_literal(Translator *t, uint32_t code)
         strbuf_append_char(t->out, (char)code);
     else
         strbuf_printf(t->out, "\\x{%x}", code);
+    t->literal_to = t->out->len;
 }
 
 static void skip_past(Translator *t, char end)
@@ -722,6 +727,16 @@ static Status take_atom(Translator *t, Piece *piece)
     }
 }
 
+/* The node for the atom that was emitted from `from` on. */
+static RegexNode *new_plain(Translator *t, size_t from)
+{
+    RegexNode *node = new_node(t, REGEX_PLAIN, from);
+
+    if (t->literal_from == from && t->literal_to == t->out->len && t->literal < 0x80)
+        node->literal = (char)t->literal;
+    return node;
+}
+
 static Status take_branch(Translator *t, Preference *preference, RegexNode **out)
 {
     Status st = OK;
@@ -737,7 +752,7 @@ static Status take_branch(Translator *t, Preference *preference, RegexNode **out
         TRY(take_atom(t, &piece));
         skip_blanks(t);
         if (piece.node == NULL)
-            piece.node = new_node(t, REGEX_PLAIN, from);
+            piece.node = new_plain(t, from);
         piece.node->constraint = piece.constraint;
         piece.node->prefers_short = piece.preference == PREFERS_SHORT;
         if (at_quantifier(t))
@@ -907,7 +922,7 @@ Status regex_translate(Ctx *ctx, Scope *scope, Str pattern, RegexFlags flags, St
     while (translation->flags.literal && more(&t)) {
         size_t from = out->len;
         emit_literal(&t, take_char(&t));
-        add_child(translation->root, new_node(&t, REGEX_PLAIN, from));
+        add_child(translation->root, new_plain(&t, from));
     }
     if (!translation->flags.literal)
         TRY(take_expression(&t, &preference, &translation->root));
