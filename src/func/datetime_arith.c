@@ -233,8 +233,34 @@ done:
     return st;
 }
 
-KERNEL_TRY_ROWS(func_date_bin, TRY(bin(call->ctx, KERNEL_ARG(Interval, 0), KERNEL_ARG(int64_t, 1),
-                                       KERNEL_ARG(int64_t, 2), &vector_flat(out, int64_t)[i]));)
+/* Rows mostly arrive in the order of time, so the last bin is tried first. */
+Status func_date_bin(KERNEL_PARAMS)
+{
+    Status st = OK;
+    bool is_constant = args[0]->form == VECTOR_CONST && args[2]->form == VECTOR_CONST;
+    int64_t first = 0, end = 0;
+
+    for (uint32_t i = 0; i < rows; i++) {
+        if (!kernel_row_valid(out, i))
+            continue;
+        int64_t at = KERNEL_ARG(int64_t, 1);
+        if (at < first || at >= end) {
+            Interval stride = KERNEL_ARG(Interval, 0);
+            int64_t origin = KERNEL_ARG(int64_t, 2), distance;
+
+            TRY(bin(call->ctx, stride, at, origin, &first));
+            /* A later row of the bin must not be one whose distance from the origin overflows. */
+            if (!is_constant || !timestamp_is_finite(at) ||
+                __builtin_add_overflow(first, stride.days * US_PER_DAY + stride.us, &end) ||
+                __builtin_sub_overflow(end, origin, &distance) ||
+                __builtin_sub_overflow(first, origin, &distance))
+                end = first;
+        }
+        KERNEL_RESULT(int64_t) = first;
+    }
+done:
+    return st;
+}
 
 /* --- overlaps --- */
 

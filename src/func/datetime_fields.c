@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// extract, date_part and date_trunc. A constant field is looked up once; year, month and day of
-// dates and timestamps, which analytical queries ask for, take a path without the checks of the
-// general one. See types/datetime.h.
+// extract, date_part and date_trunc. A constant field is looked up once. The fields that
+// analytical queries ask for take a path without the checks of the general one, for dates,
+// timestamps, and instants in a zone with a fixed offset. See types/datetime.h.
 #include "func/derive.h"
 #include "func/rows.h"
 #include "func/zone.h"
@@ -31,12 +31,6 @@ SqlType func_derive_field(Str name)
     }
 }
 
-static int64_t floor_day(int64_t us)
-{
-    int64_t day = us / US_PER_DAY;
-    return day - (us % US_PER_DAY < 0);
-}
-
 /* The first argument's field: looked up once if it is constant. */
 static const FieldName *name_at(const Vector *v, uint32_t row, FieldName *kept)
 {
@@ -45,32 +39,67 @@ static const FieldName *name_at(const Vector *v, uint32_t row, FieldName *kept)
     return kept;
 }
 
-/* True if the field, a constant, is one of those below. */
-static bool quick_field(const Vector *name, Oid type, DateField *field)
+/* Local times in this range are valid with any offset, and lie in the years 1 to 200,000. */
+#define QUICK_FIRST_US (-730000 * US_PER_DAY)
+#define QUICK_END_US   (72000000 * US_PER_DAY)
+#define QUICK_ROWS     256
+
+/* Moments that the quick paths can read, as microseconds of local time. */
+typedef struct Moments {
+    const Vector *v;
+    int64_t offset_us;
+    FieldName name;
+} Moments;
+
+/* False unless the field is a constant, and the values are dates or have one offset from UTC. */
+static bool find_moments(const FuncCall *call, const Vector *const *args, Moments *out)
 {
-    if (name->form != VECTOR_CONST || (name->validity && !bitmap_get(name->validity, 0)))
+    Oid type = call->func->args[1];
+
+    if (args[0]->form != VECTOR_CONST || vector_is_null(args[0], 0) || call->func->args_count > 2)
         return false;
-    int found = field_name(strview_str((const StrView *)name->values)).field;
-    *field = (DateField)found;
-    if (found == FIELD_HOUR || found == FIELD_MINUTE)
-        return type == OID_TIMESTAMP;
-    return (type == OID_DATE || type == OID_TIMESTAMP) &&
-           (found == FIELD_YEAR || found == FIELD_MONTH || found == FIELD_DAY);
+    *out = (Moments){.v = args[1], .name = field_name(strview_str(args[0]->values))};
+    if (type != OID_TIMESTAMPTZ)
+        return type == OID_DATE || type == OID_TIMESTAMP;
+    out->offset_us = timezone_offset(zone_of(call), 0) * US_PER_SECOND;
+    return timezone_is_fixed(zone_of(call));
 }
 
-/* Days from 0000-03-01 to 2000-01-01; days from there to 0001-01-01. */
-#define MARCH_0_DAYS   730425
-#define FIRST_AD_DAY   306u
-#define QUICK_DAYS_END (1u << 29)
-
-/* The calendar without divisions by variables (Neri and Schneider, 2022), for years 1 to 1.4
-   million; infinities lie outside. */
-static ALWAYS_INLINE bool quick_value(int32_t date, DateField field, int64_t *out)
+/* Reads the rows from `first` on, counted from QUICK_FIRST_US. False if a value is out of range. */
+static bool read_moments(const Moments *moments, const Vector *out, uint32_t first, uint32_t count,
+                         uint64_t *local)
 {
-    uint32_t days = (uint32_t)date + MARCH_0_DAYS;
+    const Vector v = *moments->v;
+    uint64_t shift = (uint64_t)(moments->offset_us - QUICK_FIRST_US);
+    bool is_outside = false;
 
-    if (UNLIKELY(days - FIRST_AD_DAY >= QUICK_DAYS_END))
-        return false;
+    if (v.phys == PHYS_INT32) {
+        for (uint32_t i = 0; i < count; i++) {
+            int64_t date = vector_at(&v, int32_t, first + i);
+            date = MAX(MIN(date, QUICK_END_US / US_PER_DAY), QUICK_FIRST_US / US_PER_DAY - 1);
+            local[i] = (uint64_t)(date * US_PER_DAY) + shift;
+        }
+    } else {
+        for (uint32_t i = 0; i < count; i++)
+            local[i] = (uint64_t)vector_at(&v, int64_t, first + i) + shift;
+    }
+    for (uint32_t i = 0; i < count && out->validity; i++)
+        local[i] = bitmap_get(out->validity, first + i) ? local[i] : 0;
+    for (uint32_t i = 0; i < count; i++)
+        is_outside |= local[i] >= (uint64_t)(QUICK_END_US - QUICK_FIRST_US);
+    return !is_outside;
+}
+
+/* Days from 0000-03-01 to 2000-01-01. */
+#define MARCH_0_DAYS        730425
+/* The day of QUICK_FIRST_US, as a date and as days after a Sunday. 2000-01-01 was a Saturday. */
+#define QUICK_FIRST_DATE    (QUICK_FIRST_US / US_PER_DAY)
+#define QUICK_FIRST_WEEKDAY ((QUICK_FIRST_DATE % 7 + 13) % 7)
+
+/* The calendar without divisions by variables (Neri and Schneider, 2022). */
+static ALWAYS_INLINE uint32_t calendar_field(uint64_t local, DateField field)
+{
+    uint32_t days = (uint32_t)(local / US_PER_DAY) + (uint32_t)(QUICK_FIRST_DATE + MARCH_0_DAYS);
     uint32_t quarters = 4 * days + 3;
     uint32_t century = quarters / 146097;
     uint32_t in_century = quarters % 146097 | 3;
@@ -78,49 +107,123 @@ static ALWAYS_INLINE bool quick_value(int32_t date, DateField field, int64_t *ou
     uint32_t day_of_year = (uint32_t)product / 2939745 / 4; /* from March 1 */
     uint32_t packed = 2141 * day_of_year + 197913;
     bool next_year = day_of_year >= 306;
+
     if (field == FIELD_YEAR)
-        *out = 100 * century + (uint32_t)(product >> 32) + next_year;
-    else if (field == FIELD_MONTH)
-        *out = (packed >> 16) - (next_year ? 12 : 0);
-    else
-        *out = (packed & 0xffff) / 2141 + 1;
-    return true;
+        return 100 * century + (uint32_t)(product >> 32) + next_year;
+    if (field == FIELD_MONTH)
+        return (packed >> 16) - (next_year ? 12 : 0);
+    return (packed & 0xffff) / 2141 + 1;
 }
 
-static ALWAYS_INLINE void put_result(Vector *out, uint32_t row, int64_t value)
-{
-    if (out->phys == PHYS_FLOAT64)
-        ((double *)out->values)[row] = (double)value;
-    else if (out->phys == PHYS_INT64)
-        ((int64_t *)out->values)[row] = value;
-    else
-        ((Numeric *)out->values)[row] = (Numeric){.coefficient = value};
-}
+#define REPLACE_EACH(expr)                 \
+    for (uint32_t i = 0; i < count; i++) { \
+        uint64_t x = values[i];            \
+        values[i] = (expr);                \
+    }                                      \
+    return true
 
-static ALWAYS_INLINE bool quick_row(const Vector *v, uint32_t row, DateField field, Vector *out)
+/* Replaces what read_moments has read by a field of it. False for the other fields. */
+static bool extract_quickly(int field, bool has_time, uint64_t *values, uint32_t count)
 {
-    uint32_t at = vector_index(v, row);
-    int64_t value;
-    int32_t date;
-
-    if (v->phys == PHYS_INT32) {
-        date = ((const int32_t *)v->values)[at];
-    } else {
-        int64_t us = ((const int64_t *)v->values)[at];
-        if (!timestamp_is_finite(us))
-            return false;
-        int64_t day = floor_day(us);
-        if (field == FIELD_HOUR || field == FIELD_MINUTE) {
-            int64_t minute = (us - day * US_PER_DAY) / US_PER_MINUTE;
-            put_result(out, row, field == FIELD_HOUR ? minute / 60 : minute % 60);
-            return true;
-        }
-        date = (int32_t)day;
-    }
-    if (!quick_value(date, field, &value))
+    if (!has_time && (field == FIELD_HOUR || field == FIELD_MINUTE))
         return false;
-    put_result(out, row, value);
-    return true;
+    switch (field) {
+    case FIELD_YEAR: REPLACE_EACH(calendar_field(x, FIELD_YEAR));
+    case FIELD_QUARTER: REPLACE_EACH((calendar_field(x, FIELD_MONTH) + 2) / 3);
+    case FIELD_MONTH: REPLACE_EACH(calendar_field(x, FIELD_MONTH));
+    case FIELD_DAY: REPLACE_EACH(calendar_field(x, FIELD_DAY));
+    case FIELD_DOW: REPLACE_EACH((uint32_t)(x / US_PER_DAY + QUICK_FIRST_WEEKDAY) % 7);
+    case FIELD_ISODOW: REPLACE_EACH((uint32_t)(x / US_PER_DAY + QUICK_FIRST_WEEKDAY + 6) % 7 + 1);
+    case FIELD_HOUR: REPLACE_EACH((uint32_t)(x / US_PER_HOUR) % 24);
+    case FIELD_MINUTE: REPLACE_EACH(x / US_PER_MINUTE % 60);
+    default: return false;
+    }
+}
+
+static void put_fields(Vector *out, uint32_t first, const uint64_t *values, uint32_t count)
+{
+    if (out->phys == PHYS_INT64) {
+        memcpy(vector_flat(out, int64_t) + first, values, count * sizeof *values);
+    } else if (out->phys == PHYS_FLOAT64) {
+        for (uint32_t i = 0; i < count; i++)
+            vector_flat(out, double)[first + i] = (double)(int64_t)values[i];
+    } else {
+        for (uint32_t i = 0; i < count; i++)
+            vector_flat(out, Numeric)[first + i] = (Numeric){.coefficient = values[i]};
+    }
+}
+
+/* The epochs of timestamps as numerics. */
+static void put_epochs(Vector *out, uint32_t first, const uint64_t *local, uint32_t count,
+                       int64_t offset_us)
+{
+    int64_t shift = QUICK_FIRST_US - offset_us + EPOCH_DAYS_1970 * US_PER_DAY;
+
+    for (uint32_t i = 0; i < count; i++)
+        vector_flat(out, Numeric)[first + i] =
+            (Numeric){.coefficient = (int64_t)local[i] + shift, .scale = 6};
+}
+
+/* Returns the number of leading rows that it has done. */
+static uint32_t extract_quick_rows(const FuncCall *call, const Vector *const *args, uint32_t rows,
+                                   Vector *out)
+{
+    uint64_t values[QUICK_ROWS];
+    uint32_t first = 0;
+    Moments moments;
+
+    if (!find_moments(call, args, &moments))
+        return 0;
+    bool has_time = call->func->args[1] != OID_DATE;
+    for (uint32_t count; (count = MIN(rows - first, QUICK_ROWS)) > 0; first += count) {
+        if (!read_moments(&moments, out, first, count, values))
+            break;
+        if (moments.name.field == FIELD_EPOCH && has_time && out->phys == PHYS_NUMERIC)
+            put_epochs(out, first, values, count, moments.offset_us);
+        else if (extract_quickly(moments.name.field, has_time, values, count))
+            put_fields(out, first, values, count);
+        else
+            break;
+    }
+    return first;
+}
+
+/* The same for date_trunc. */
+static bool truncate_quickly(int field, uint64_t *values, uint32_t count)
+{
+    const uint64_t week_us = 7 * US_PER_DAY,
+                   after_monday_us = (QUICK_FIRST_WEEKDAY + 6) % 7 * US_PER_DAY;
+
+    switch (field) {
+    case FIELD_SECOND: REPLACE_EACH(x - x % US_PER_SECOND);
+    case FIELD_MINUTE: REPLACE_EACH(x - x % US_PER_MINUTE);
+    case FIELD_HOUR: REPLACE_EACH(x - x % US_PER_HOUR);
+    case FIELD_DAY: REPLACE_EACH(x - x % US_PER_DAY);
+    case FIELD_WEEK: REPLACE_EACH(x - (x + after_monday_us) % week_us);
+    case FIELD_MONTH:
+        REPLACE_EACH((x / US_PER_DAY + 1 - calendar_field(x, FIELD_DAY)) * US_PER_DAY);
+    default: return false;
+    }
+}
+
+static uint32_t truncate_quick_rows(const FuncCall *call, const Vector *const *args, uint32_t rows,
+                                    Vector *out)
+{
+    uint64_t values[QUICK_ROWS];
+    uint32_t first = 0;
+    Moments moments;
+
+    if (!find_moments(call, args, &moments))
+        return 0;
+    for (uint32_t count; (count = MIN(rows - first, QUICK_ROWS)) > 0; first += count) {
+        if (!read_moments(&moments, out, first, count, values) ||
+            !truncate_quickly(moments.name.truncated, values, count))
+            break;
+        for (uint32_t i = 0; i < count; i++)
+            vector_flat(out, int64_t)[first + i] =
+                (int64_t)values[i] + QUICK_FIRST_US - moments.offset_us;
+    }
+    return first;
 }
 
 /* The general path: one value as extract's numeric. */
@@ -151,14 +254,12 @@ static Status extract_value(FuncCall *call, const FieldName *name, const Vector 
 static Status extract_rows(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
 {
     Status st = OK;
-    DateField field = FIELD_YEAR;
-    bool quick = quick_field(args[0], call->func->args[1], &field);
     FieldName name = {0};
 
-    for (uint32_t i = 0; i < rows; i++) {
+    for (uint32_t i = extract_quick_rows(call, args, rows, out); i < rows; i++) {
         Numeric value;
         bool is_null;
-        if (!kernel_row_valid(out, i) || (quick && quick_row(args[1], i, field, out)))
+        if (!kernel_row_valid(out, i))
             continue;
         TRY(extract_value(call, name_at(args[0], i, &name), args[1], i, &value, &is_null));
         if (is_null)
@@ -196,7 +297,7 @@ Status func_date_trunc_timestamp(KERNEL_PARAMS)
     Status st = OK;
     FieldName name = {0};
 
-    for (uint32_t i = 0; i < rows; i++) {
+    for (uint32_t i = truncate_quick_rows(call, args, rows, out); i < rows; i++) {
         if (kernel_row_valid(out, i))
             TRY(timestamp_trunc(call->ctx, name_at(args[0], i, &name), KERNEL_ARG(int64_t, 1),
                                 &vector_flat(out, int64_t)[i]));
@@ -226,7 +327,7 @@ Status func_date_trunc_timestamptz(KERNEL_PARAMS)
     const TimeZone *zone = zone_of(call);
     FieldName name = {0};
 
-    for (uint32_t i = 0; i < rows; i++) {
+    for (uint32_t i = truncate_quick_rows(call, args, rows, out); i < rows; i++) {
         if (!kernel_row_valid(out, i))
             continue;
         if (call->func->args_count > 2 && timestamp_is_finite(KERNEL_ARG(int64_t, 1))) {

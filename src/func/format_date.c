@@ -463,13 +463,22 @@ static Status compile_format(Ctx *ctx, Scope *scope, Str format, void **out)
     return st;
 }
 
+Status format_find_date(FuncCall *call, Str format, FormatNode **out)
+{
+    void *nodes = NULL;
+    Status st = kernel_compiled(call, format, compile_format, &nodes);
+
+    *out = nodes;
+    return st;
+}
+
 static Status put_all(FuncCall *call, Str format, const Shown *shown, StrBuf *buf)
 {
     Status st = OK;
-    void *nodes;
+    FormatNode *nodes;
     Writer w = {.ctx = call->ctx, .buf = buf, .shown = shown};
 
-    TRY(kernel_compiled(call, format, compile_format, &nodes));
+    TRY(format_find_date(call, format, &nodes));
     for (w.node = nodes; w.node->kind != NODE_END; w.node++) {
         if (w.node->kind == NODE_ACTION)
             TRY(put_field(&w));
@@ -487,31 +496,99 @@ static void show_moment(int64_t local, Shown *out)
     out->day_of_year = out->date - date_from_ymd(out->at.year, 1, 1) + 1;
 }
 
-KERNEL_TEXT_ROWS(func_to_char_timestamp, {
-    Shown shown = {0};
-    int64_t at = KERNEL_ARG(int64_t, 0);
-    if (!timestamp_is_finite(at) || KERNEL_STR(1).len == 0) {
-        KERNEL_NULL(i);
-        continue;
-    }
-    show_moment(at, &shown);
-    TRY(put_all(call, KERNEL_STR(1), &shown, &buf));
-})
+/* The smallest unit of time that a format shows. */
+static int64_t resolution_us(const FormatNode *node)
+{
+    int64_t unit = US_PER_DAY;
 
-KERNEL_TEXT_ROWS(func_to_char_timestamptz, {
-    Shown shown = {.has_zone = true, .zone = kernel_io(call)->zone};
-    int64_t at = KERNEL_ARG(int64_t, 0);
-    int64_t local;
-    if (!timestamp_is_finite(at) || KERNEL_STR(1).len == 0) {
-        KERNEL_NULL(i);
-        continue;
+    for (; node->kind != NODE_END; node++) {
+        switch (node->kind == NODE_ACTION ? node->keyword->id : KEY_FX) {
+        case KEY_AM:
+        case KEY_HH12:
+        case KEY_HH24: unit = MIN(unit, US_PER_HOUR); break;
+        case KEY_MI: unit = MIN(unit, US_PER_MINUTE); break;
+        case KEY_SS:
+        case KEY_SSSS: unit = MIN(unit, US_PER_SECOND); break;
+        case KEY_MS:
+        case KEY_US:
+        case KEY_FF1:
+        case KEY_FF2:
+        case KEY_FF3:
+        case KEY_FF4:
+        case KEY_FF5:
+        case KEY_FF6: return 1;
+        default: break;
+        }
     }
-    TRY(timestamptz_to_timestamp(call->ctx, at, shown.zone, &local));
-    shown.offset_s = timezone_offset(shown.zone, at);
-    shown.zone_abbreviation = timezone_abbreviation_at(shown.zone, at);
-    show_moment(local, &shown);
-    TRY(put_all(call, KERNEL_STR(1), &shown, &buf));
-})
+    return unit;
+}
+
+/* A row that has been formatted, and the local times that have the same text. */
+typedef struct Period {
+    int64_t first_us, end_us;
+    int32_t offset_s;
+    const char *zone_abbreviation;
+    uint32_t row;
+} Period;
+
+/* Rows mostly arrive in the order of time. Those in the same day, hour, minute or second as the
+   last one that was formatted share its text, if a constant format shows nothing smaller. */
+static Status moments_to_char(KERNEL_PARAMS, bool has_zone)
+{
+    Status st = OK;
+    Shown shown = {.has_zone = has_zone, .zone = has_zone ? kernel_io(call)->zone : NULL};
+    Period last = {0};
+    int64_t unit_us = 0;
+    FormatNode *nodes;
+    StrBuf buf;
+
+    strbuf_init(&buf);
+    for (uint32_t i = 0; i < rows; i++) {
+        if (!kernel_row_valid(out, i))
+            continue;
+        int64_t at = KERNEL_ARG(int64_t, 0), local = at;
+        if (!timestamp_is_finite(at) || KERNEL_STR(1).len == 0) {
+            KERNEL_NULL(i);
+            continue;
+        }
+        if (has_zone) {
+            TRY(timestamptz_to_timestamp(call->ctx, at, shown.zone, &local));
+            shown.offset_s = timezone_offset(shown.zone, at);
+            shown.zone_abbreviation = timezone_abbreviation_at(shown.zone, at);
+        }
+        if (local >= last.first_us && local < last.end_us && shown.offset_s == last.offset_s &&
+            shown.zone_abbreviation == last.zone_abbreviation) {
+            KERNEL_RESULT(StrView) = vector_flat(out, StrView)[last.row];
+            continue;
+        }
+        TRY(kernel_check_cancel(call));
+        strbuf_clear(&buf);
+        show_moment(local, &shown);
+        TRY(put_all(call, KERNEL_STR(1), &shown, &buf));
+        TRY(kernel_put_text(call, out, i, strbuf_str(&buf)));
+        if (args[1]->form != VECTOR_CONST || rows == 1)
+            continue;
+        if (unit_us == 0) {
+            TRY(format_find_date(call, KERNEL_STR(1), &nodes));
+            unit_us = resolution_us(nodes);
+        }
+        int64_t first_us = local - timestamp_time_of_day(local) % unit_us;
+        last = (Period){first_us, first_us + unit_us, shown.offset_s, shown.zone_abbreviation, i};
+    }
+done:
+    strbuf_free(&buf);
+    return st;
+}
+
+Status func_to_char_timestamp(KERNEL_PARAMS)
+{
+    return moments_to_char(call, args, rows, out, false);
+}
+
+Status func_to_char_timestamptz(KERNEL_PARAMS)
+{
+    return moments_to_char(call, args, rows, out, true);
+}
 
 KERNEL_TEXT_ROWS(func_to_char_interval, {
     Shown shown = {.is_interval = true};

@@ -6,6 +6,7 @@
 #define DBASPOT_FUNC_FORMAT_DATE_H
 
 #include "func/format_pattern.h"
+#include "func/func.h"
 
 typedef enum DateKey {
     KEY_AD,
@@ -61,5 +62,7 @@ extern const char *const format_days[7];    /* Sunday first */
 extern const char *const format_romans[12]; /* XII first */
 
 Status format_parse_date(Ctx *ctx, Scope *scope, Str format, FormatNode **out);
+/* The same, kept in call->state for as long as the format stays the same. */
+Status format_find_date(FuncCall *call, Str format, FormatNode **out);
 
 #endif

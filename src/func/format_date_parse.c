@@ -689,7 +689,7 @@ static Status read_moment(FuncCall *call, Str text, Str format, Reader *r, DateT
     *r = (Reader){.ctx = call->ctx, .in = text};
     *out = (DateTime){0};
     FormatNode *nodes;
-    TRY(format_parse_date(call->ctx, call->scope, format, &nodes));
+    TRY(format_find_date(call, format, &nodes));
     TRY(read_fields(r, nodes));
     TRY(settle_time(r, out));
     TRY(settle_date(r, out));
