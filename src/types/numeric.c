@@ -108,19 +108,27 @@ Numeric numeric_from_int64(int64_t value)
     return make(value, 0);
 }
 
+/* A division of 128 bits is a call, and several times slower. */
+static ALWAYS_INLINE uint128_t divide(uint128_t x, uint128_t y)
+{
+    return (x | y) >> 64 ? x / y : (uint64_t)x / (uint64_t)y;
+}
+
 /* x / 10^digits, half away from zero; digits may exceed 38. */
 static uint128_t divide_pow10_round(uint128_t x, int digits)
 {
     if (digits > DIGITS_MAX)
         return 0; /* x < 10^38 <= 10^digits / 10 */
-    uint128_t unit = pow10_of(digits);
-    uint128_t rest = x % unit;
-    return x / unit + (digits > 0 && rest >= unit - rest);
+    if (digits == 0)
+        return x;
+    uint128_t unit = pow10_of(digits), quotient = divide(x, unit);
+    uint128_t rest = x - quotient * unit;
+    return quotient + (rest >= unit - rest);
 }
 
 static uint128_t divide_pow10(uint128_t x, int digits)
 {
-    return digits > DIGITS_MAX ? 0 : x / pow10_of(digits);
+    return digits > DIGITS_MAX ? 0 : divide(x, pow10_of(digits));
 }
 
 /* x * 10^digits; false if it has more than 38 digits. */
@@ -293,7 +301,7 @@ static int base10000_weight(const Numeric *x, int *first)
     int weight = exponent >= 0 ? exponent / 4 : -((3 - exponent) / 4);
     int take = exponent - weight * 4 + 1; /* decimal digits in the first base-10000 digit */
     if (digits >= take)
-        *first = (int)(coefficient / pow10_of(digits - take));
+        *first = (int)divide(coefficient, pow10_of(digits - take));
     else
         *first = (int)(coefficient * pow10_of(take - digits));
     return weight;
@@ -356,17 +364,16 @@ static Status division_special(Ctx *ctx, const Numeric *a, const Numeric *b, Num
     return OK;
 }
 
-/* The same for dividend and divisor of 64 bits, as averages have them; false if they are not. */
+/* The quotient, if the shifted dividend fits 128 bits as it does for averages; else false. */
 static bool divide_short(const Numeric *a, const Numeric *b, int scale, Numeric *out)
 {
     uint128_t dividend = magnitude(a->coefficient), divisor = magnitude(b->coefficient);
     int shift = scale + b->scale - a->scale;
 
-    if (shift < 0 || shift > 18 || dividend > UINT64_MAX || divisor > UINT64_MAX)
+    if (shift < 0 || int128_digits(dividend) + shift >= DIGITS_MAX)
         return false;
-    dividend *= pow10_of(shift); /* below 10^38 */
-    uint128_t quotient =
-        dividend <= UINT64_MAX ? (uint64_t)dividend / (uint64_t)divisor : dividend / divisor;
+    dividend *= pow10_of(shift);
+    uint128_t quotient = divide(dividend, divisor);
     uint128_t rest = dividend - quotient * divisor;
     quotient += rest >= divisor - rest;
     *out = make(with_sign(quotient, (a->coefficient < 0) != (b->coefficient < 0)), scale);
@@ -505,6 +512,15 @@ static Status integer_towards(Ctx *ctx, Scope *scope, const Numeric *x, bool up,
     Status st = OK;
     Numeric whole;
 
+    if (x->kind == NUMERIC_FINITE) {
+        bool negative = x->coefficient < 0;
+        uint128_t size = magnitude(x->coefficient), unit = pow10_of(x->scale);
+        uint128_t quotient = divide(size, unit);
+
+        quotient += negative != up && quotient * unit != size;
+        *out = make(with_sign(quotient, negative), 0);
+        return OK;
+    }
     TRY(numeric_trunc(ctx, scope, x, 0, &whole));
     int order = numeric_compare(x, &whole);
     Numeric step = make(up ? order > 0 : -(order < 0), 0);
