@@ -3,6 +3,8 @@
 // Functions on text and bytea. Text is UTF-8: positions and lengths count characters; case mapping
 // follows the C collation (ASCII only). Results share the argument's bytes where they are a part of
 // it. See kernel.h.
+#include "base/find.h"
+#include "base/lanes.h"
 #include "func/ascii_twin.h"
 #include "func/func_int.h"
 #include "types/blanks.h"
@@ -39,9 +41,14 @@ static void set_string(Vector *out, uint32_t row, const char *bytes, size_t coun
 static bool is_ascii(Str text)
 {
     unsigned char all = 0;
+    size_t at = 0;
 
-    for (size_t i = 0; i < text.len; i++)
-        all |= (unsigned char)text.ptr[i];
+    for (; at + LANES_COUNT <= text.len; at += LANES_COUNT) {
+        if (lanes_mask(lanes_load(text.ptr + at)))
+            return false;
+    }
+    for (; at < text.len; at++)
+        all |= (unsigned char)text.ptr[at];
     return all < 0x80;
 }
 
@@ -173,7 +180,9 @@ static int64_t find(Str text, Str part)
 {
     if (part.len == 0)
         return 0;
-    const char *at = part.len <= text.len ? memmem(text.ptr, text.len, part.ptr, part.len) : NULL;
+    if (part.len > text.len)
+        return -1;
+    const char *at = part.len == 1 ? memchr(text.ptr, part.ptr[0], text.len) : str_find(text, part);
     return at ? at - text.ptr : -1;
 }
 
@@ -258,6 +267,13 @@ static bool in_set(Str set, const char *p, size_t bytes)
 /* Stops early if ctx_charge fails. */
 static Str trim(Ctx *ctx, Str text, Str set, bool left, bool right)
 {
+    if (set.len == 1) { /* an ASCII character, mostly the blank */
+        while (left && text.len && text.ptr[0] == set.ptr[0])
+            text = (Str){text.ptr + 1, text.len - 1};
+        while (right && text.len && text.ptr[text.len - 1] == set.ptr[0])
+            text.len--;
+        return text;
+    }
     while (left && text.len) {
         size_t n = char_bytes(text.ptr, text.len);
         if (!in_set(set, text.ptr, n) || ctx_charge(ctx, set.len) != OK)
@@ -343,9 +359,31 @@ KERNEL_ROWS(func_reverse, {
     set_string(out, i, bytes, text.len);
 })
 
+/* Moves towards field *n, sixteen bytes at a time, and counts *n down. REQUIRES: *n > 1. */
+static Str skip_fields(Str text, char by, int64_t *n)
+{
+    while (text.len >= LANES_COUNT) {
+        uint32_t marks = LANES_WHERE(lanes_load(text.ptr) == (uint8_t)by);
+        size_t bytes = LANES_COUNT;
+
+        if (__builtin_popcount(marks) >= *n - 1) {
+            for (; *n > 2; --*n)
+                marks &= marks - 1;
+            bytes = (size_t)__builtin_ctz(marks) + 1;
+            *n = 1;
+            return (Str){text.ptr + bytes, text.len - bytes};
+        }
+        *n -= __builtin_popcount(marks);
+        text = (Str){text.ptr + bytes, text.len - bytes};
+    }
+    return text;
+}
+
 /* Field `n` (from 1) of text cut at `by`; empty if there is none. */
 static Str field_at(Str text, Str by, int64_t n)
 {
+    if (by.len == 1 && n > 1)
+        text = skip_fields(text, by.ptr[0], &n);
     while (n > 1) {
         int64_t at = by.len ? find(text, by) : -1;
         if (at < 0)

@@ -4,6 +4,8 @@
 // normal form and takes no look at ICU. See unicode.h.
 #include "types/unicode.h"
 
+#include "base/lanes.h"
+
 #include <unicode/uchar.h>
 #include <unicode/unorm2.h>
 #include <unicode/ustring.h>
@@ -11,11 +13,18 @@
 
 static bool is_ascii(Str text)
 {
-    for (size_t i = 0; i < text.len; i++) {
-        if ((unsigned char)text.ptr[i] >= 0x80)
-            return false;
+    Lanes all = {0};
+
+    if (text.len < LANES_COUNT) {
+        unsigned char any = 0;
+
+        for (size_t i = 0; i < text.len; i++)
+            any |= (unsigned char)text.ptr[i];
+        return any < 0x80;
     }
-    return true;
+    for (size_t i = 0; i + LANES_COUNT < text.len; i += LANES_COUNT)
+        all |= lanes_load(text.ptr + i);
+    return lanes_mask(all | lanes_load(text.ptr + text.len - LANES_COUNT)) == 0;
 }
 
 /* RFC 3454, table B.1: characters that nobody sees. */
@@ -134,8 +143,18 @@ uint32_t unicode_upper(uint32_t code)
 /* Most text; the loop has no branches. */
 static void ascii_to_case(char *out, Str text, char first)
 {
-    for (size_t i = 0; i < text.len; i++)
-        out[i] = (char)(text.ptr[i] ^ ((unsigned char)(text.ptr[i] - first) < 26 ? 32 : 0));
+    if (text.len < LANES_COUNT) {
+        for (size_t i = 0; i < text.len; i++)
+            out[i] = (char)(text.ptr[i] ^ ((unsigned char)(text.ptr[i] - first) < 26 ? 32 : 0));
+        return;
+    }
+    for (size_t i = 0; i < text.len; i += LANES_COUNT) {
+        size_t at = MIN(i, text.len - LANES_COUNT); /* the last block may overlap */
+        Lanes bytes = lanes_load(text.ptr + at);
+
+        bytes ^= (Lanes)((Lanes)(bytes - (uint8_t)first) < 26) & 32;
+        memcpy(out + at, &bytes, sizeof bytes);
+    }
 }
 
 void unicode_ascii_to_case(char *out, Str text, UnicodeCase to)

@@ -8,6 +8,7 @@
 #include "base/scratch.h"
 #include "base/select.h"
 #include "exec/eval/own_error.h"
+#include "exec/fast_paths.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/exchange.h"
 #include "types/array.h"
@@ -267,36 +268,97 @@ uint32_t eval_dictionary(const Vector *v, uint32_t rows, Vector *out)
     return last + 1;
 }
 
-/* The argument that is no constant, if there is one and it has few different values: it is replaced
-   by these, whose number is returned; *indexes says which rows have them. */
-static uint32_t take_dictionary(Eval *eval, uint32_t rows, Vector *values, const uint32_t **indexes)
+/* Whether exactly one argument is no constant. */
+static bool find_varying(const Eval *eval, uint32_t *out)
 {
-    const Vector *varying = NULL;
-    uint32_t at = 0, count;
+    uint32_t count = 0;
 
     for (uint32_t i = 0; i < eval->args_count; i++) {
         if (eval->vectors[i]->form == VECTOR_CONST)
             continue;
-        if (varying)
-            return 0;
-        varying = eval->vectors[i];
-        at = i;
+        *out = i;
+        count++;
     }
-    if (varying == NULL || (count = eval_dictionary(varying, rows, values)) == 0)
-        return 0;
-    *indexes = varying->indexes;
-    eval->vectors[at] = values;
-    return count;
+    return count == 1;
+}
+
+static Status run_kernel(Worker *worker, Eval *eval, uint32_t rows)
+{
+    Status st = OK;
+
+    eval_result_flat(worker, eval, rows);
+    if (eval->call.func->strict)
+        eval_merge_validity(worker, eval, rows);
+    eval->call.ctx = worker->ctx;
+    eval->call.scope = worker->batch;
+    TRY(ctx_check_cancel(worker->ctx));
+    TRY(eval->call.func->kernel(&eval->call, eval->vectors, rows, &eval->result));
+done:
+    return st;
+}
+
+/* A comparison of texts, LIKE or a similar operator. */
+static bool is_predicate(const Expr *expr)
+{
+    return expr->func.op && expr->func.op->result == OID_BOOL;
+}
+
+/* A function must not see the values that a filter has removed, since it may be slow on them. They
+   are replaced by a value that some row has. False if all rows are NULL. */
+static bool hide_unused(Worker *worker, const Vector *v, uint32_t rows, uint32_t count,
+                        Vector *values)
+{
+    const StrView *all = v->values, *stand_in = NULL;
+    bool *is_used = scope_new_array(worker->batch, bool, count);
+    StrView *used = scope_new_scratch(worker->batch, StrView, count);
+
+    for (uint32_t row = 0; row < rows; row++)
+        is_used[v->indexes[row]] = true;
+    for (uint32_t i = 0; i < count && stand_in == NULL; i++) {
+        if (is_used[i] && !vector_is_null(values, i))
+            stand_in = &all[i];
+    }
+    for (uint32_t i = 0; i < count && stand_in; i++)
+        used[i] = is_used[i] ? all[i] : *stand_in;
+    values->values = used;
+    return stand_in != NULL;
+}
+
+/* Computes the function once for each value of a dictionary, if it has one. After an error the rows
+   are computed one by one, so that the error is that of the first row that fails. */
+static Status run_on_dictionary(Worker *worker, Eval *eval, uint32_t rows, bool *is_done)
+{
+    uint32_t at = 0;
+    Vector values;
+
+    if (!find_varying(eval, &at))
+        return OK;
+    const Vector *varying = eval->vectors[at];
+    uint32_t count = eval_dictionary(varying, rows, &values);
+    if (count == 0 ||
+        (!is_predicate(eval->expr) && !hide_unused(worker, varying, rows, count, &values)))
+        return OK;
+    eval->vectors[at] = &values;
+    Status st = run_kernel(worker, eval, count);
+    eval->vectors[at] = varying;
+    if (st == OK && eval->result.form == VECTOR_FLAT) {
+        eval->result.form = VECTOR_DICT;
+        eval->result.indexes = varying->indexes;
+        *is_done = true;
+        return OK;
+    }
+    if (st != OK && !eval_is_own_error(st))
+        return st;
+    error_clear(worker->ctx);
+    eval->by_dictionary = false;
+    return OK;
 }
 
 static Status run_func(Worker *worker, Eval *eval, const Batch *in, const Vector **out)
 {
     Status st = OK;
     const FuncInfo *info = eval->call.func;
-    uint32_t rows = in->rows_count, different = 0;
-    const uint32_t *indexes;
-    Vector values;
-    bool constant;
+    bool constant, is_done = false;
 
     TRY(eval_args(worker, eval, in, &constant));
     *out = &eval->result;
@@ -307,23 +369,13 @@ static Status run_func(Worker *worker, Eval *eval, const Batch *in, const Vector
             goto done;
         }
     }
-    if (eval->total)
-        different = take_dictionary(eval, rows, &values, &indexes);
-    rows = constant ? 1 : different ? different : rows;
-    eval_result_flat(worker, eval, rows);
-    if (info->strict)
-        eval_merge_validity(worker, eval, rows);
-    eval->call.ctx = worker->ctx;
-    eval->call.scope = worker->batch;
-    TRY(ctx_check_cancel(worker->ctx));
-    TRY(info->kernel(&eval->call, eval->vectors, rows, &eval->result));
+    if (eval->by_dictionary && in->rows_count >= DICTIONARY_ROWS_MIN)
+        TRY(run_on_dictionary(worker, eval, in->rows_count, &is_done));
+    if (is_done)
+        goto done;
+    TRY(run_kernel(worker, eval, constant ? 1 : in->rows_count));
     if (constant && eval->result.form == VECTOR_FLAT)
         eval->result.form = VECTOR_CONST;
-    if (different) {
-        ASSERT(eval->result.form == VECTOR_FLAT);
-        eval->result.form = VECTOR_DICT;
-        eval->result.indexes = indexes;
-    }
 done:
     return st;
 }
@@ -474,9 +526,9 @@ Status eval_init_func(Worker *worker, Eval *eval)
         .state_scope = worker->scope,
     };
     eval->foldable = info->volatility != VOLATILE;
-    /* Comparisons of texts, LIKE; their arguments are evaluated for all rows all the same. */
-    eval->total = info->strict && info->volatility == IMMUTABLE && eval->expr->func.op &&
-                  eval->expr->func.op->result == OID_BOOL;
+    eval->by_dictionary = info->strict && info->volatility == IMMUTABLE &&
+                          (is_predicate(eval->expr) || (!info->is_routine && !info->runs_model &&
+                                                        query_has_fast_paths(worker->query)));
     eval->fn = run_func;
     for (uint32_t i = 0; i < eval->args_count && info->reads_narrow; i++)
         eval_may_narrow(eval->args[i]);

@@ -22,12 +22,12 @@ struct Eval {
     Vector result;
     void *values;
     uint64_t *validity;
-    FuncCall call;    /* FUNC, NULLIF, ANY and what compares */
-    bool foldable;    /* constant arguments give a constant */
-    bool total;       /* FUNC: no value makes it fail */
-    int32_t slot;     /* COLUMN */
-    void *special;    /* what the kind keeps: eval_*.c */
-    uint32_t *select; /* index buffers of conditional evaluation, for so many rows each */
+    FuncCall call;      /* FUNC, NULLIF, ANY and what compares */
+    bool foldable;      /* constant arguments give a constant */
+    bool by_dictionary; /* FUNC: computed once for each value of a dictionary */
+    int32_t slot;       /* COLUMN */
+    void *special;      /* what the kind keeps: eval_*.c */
+    uint32_t *select;   /* index buffers of conditional evaluation, for so many rows each */
     uint32_t select_rows;
 };
 
