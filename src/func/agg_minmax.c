@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// min and max for every ordered type, and any_value: a fast loop for integers, one generic
-// comparison for the rest. Strings are copied into the aggregate's memory when they become the
-// extreme. See agg.h.
+// min and max for every ordered type, and any_value: fast loops for integers and floats, one
+// generic comparison for the rest. Strings are copied into the aggregate's memory when they become
+// the extreme. See agg.h.
 #include "func/agg.h"
 #include "func/agg_values.h"
 #include "types/compare.h"
+
+#include <math.h>
 
 /* The value follows, aligned to its size: states of small values are small. */
 typedef struct ExtremeState {
@@ -65,8 +67,25 @@ static Status offer(AggCall *call, ExtremeState *s, const Vector *v, uint32_t ro
     return keep(call, s, v, vector_index(v, row));
 }
 
+/* Only the batch's extreme is copied, which matters if the texts arrive in order. */
+static ALWAYS_INLINE Status update_one_text(AggCall *call, const Vector *v, uint32_t rows,
+                                            ExtremeState *s, bool max)
+{
+    const StrView *values = v->values, *held = (const StrView *)held_value(s, sizeof *held);
+    const StrView *best = s->any ? held : NULL;
+
+    for (uint32_t i = 0; i < rows; i++) {
+        uint32_t at = vector_index(v, i);
+        if (v->validity && !bitmap_get(v->validity, at))
+            continue;
+        if (best == NULL || beats(strview_compare(&values[at], best), max))
+            best = &values[at];
+    }
+    return best && best != held ? keep(call, s, v, (uint32_t)(best - values)) : OK;
+}
+
 static ALWAYS_INLINE Status update_texts(AggCall *call, const Vector *v, uint32_t rows,
-                                         void *const *states, void *one, bool max)
+                                         void *const *states, bool max)
 {
     Status st = OK;
 
@@ -74,7 +93,7 @@ static ALWAYS_INLINE Status update_texts(AggCall *call, const Vector *v, uint32_
         uint32_t at = vector_index(v, i);
         if (v->validity && !bitmap_get(v->validity, at))
             continue;
-        ExtremeState *s = one ? one : states[i];
+        ExtremeState *s = states[i];
         const StrView *held = (const StrView *)held_value(s, sizeof *held);
         if (!s->any || beats(strview_compare(&((const StrView *)v->values)[at], held), max))
             TRY(keep(call, s, v, at));
@@ -95,6 +114,22 @@ done:
             *held = x;                                   \
             s->any = true;                               \
         }                                                \
+    }
+
+/* NaN is the largest value. Of 0 and -0 the later one stays, as in PostgreSQL. */
+#define FLOAT_EXTREMES(T)                                                 \
+    for (uint32_t i = 0; i < rows; i++) {                                 \
+        uint32_t at = vector_index(v, i);                                 \
+        if (v->validity && !bitmap_get(v->validity, at))                  \
+            continue;                                                     \
+        ExtremeState *s = one ? one : states[i];                          \
+        T x = ((const T *)v->values)[at];                                 \
+        T *held = (T *)held_value(s, sizeof(T));                          \
+        T best = max ? (*held > x ? *held : x) : (*held < x ? *held : x); \
+        if (UNLIKELY(isunordered(x, *held)))                              \
+            best = (isnan(x) != 0) == max ? x : *held;                    \
+        *held = s->any ? best : x;                                        \
+        s->any = true;                                                    \
     }
 
 /* Integers one after the other, without NULLs, into one state. */
@@ -133,10 +168,13 @@ static ALWAYS_INLINE Status update(AggCall *call, const Vector *v, uint32_t rows
     case PHYS_INT32: INT_EXTREMES(int32_t) return OK;
     case PHYS_INT64: INT_EXTREMES(int64_t) return OK;
     case PHYS_INT128: INT_EXTREMES(int128_t) return OK;
+    case PHYS_FLOAT32: FLOAT_EXTREMES(float) return OK;
+    case PHYS_FLOAT64: FLOAT_EXTREMES(double) return OK;
     default: break;
     }
     if (v->phys == PHYS_STRING && type_orders_bytes(v->type))
-        return update_texts(call, v, rows, states, one, max);
+        return one ? update_one_text(call, v, rows, one, max)
+                   : update_texts(call, v, rows, states, max);
     for (uint32_t i = 0; i < rows; i++) {
         if (!vector_is_null(v, i))
             TRY(offer(call, one ? one : states[i], v, i, max));

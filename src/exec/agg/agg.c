@@ -686,7 +686,8 @@ static void init_items(Query *query, AggStage *self)
     self->items_count = aggs->count;
     self->items = scope_new_array(query->scope, AggItem, aggs->count + 1);
     for (uint32_t i = 0; i < aggs->count; i++) {
-        const Expr *expr = aggs->data[i];
+        const Expr *expr =
+            query_has_fast_paths(query) ? agg_first_or_same(query, self->plan, i) : aggs->data[i];
         AggItem *item = &self->items[i];
         ASSERT(expr->kind == EXPR_AGG);
         item->expr = expr;

@@ -133,6 +133,10 @@ AggMerger *agg_merger_new(Worker *worker, AggStage *self);
 /* The morsel's groups with all of their input. They live until the next call. */
 Status agg_merger_run(AggMerger *merger, uint32_t morsel, const AggTable **out);
 
+/* agg_first.c: the plan's aggregate `at`, or a cheaper one if its reader wants only the first
+   element of an ordered array. */
+const Expr *agg_first_or_same(Query *query, const Plan *plan, uint32_t at);
+
 /* agg_deferred.c: describes what a deferred item collects. */
 Status agg_deferred_init(Query *query, const AggStage *self, AggItem *item);
 /* Makes the state's empty collection for item `at`. */

@@ -116,6 +116,22 @@ static bool heap_admits(Heap *heap, uint32_t capacity, uint64_t prefix)
     return true;
 }
 
+/* Drops the admitted rows that later rows of the batch have pushed out of their heaps, as happens
+   to nearly all when the newest rows are wanted and they arrive in the order of time. */
+static uint32_t drop_overtaken(const AggTable *table, const Tuple *tuples, const uint64_t *prefixes,
+                               uint32_t *rows, uint32_t count)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const Heap *heap = agg_tuple_states(table, tuples[rows[i]]);
+
+        rows[kept] = rows[i];
+        kept += prefixes[rows[kept]] <= heap->prefixes[0];
+    }
+    return kept;
+}
+
 static Status top_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
 {
     Status st = OK;
@@ -145,6 +161,7 @@ static Status top_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
         count +=
             heap_admits(agg_tuple_states(state->table, tuples[row]), self->wanted, prefixes[row]);
     }
+    count = drop_overtaken(state->table, tuples, prefixes, kept, count);
     state->seen += in->rows_count;
     state->dropped += in->rows_count - count;
     if (state->table->tuples.bytes > bytes_max ||
