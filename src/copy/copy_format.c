@@ -5,6 +5,8 @@
 // with escapes or quotes are shortened in place. See copy_format.h.
 #include "copy/copy_format.h"
 
+#include "base/lanes.h"
+
 #ifdef __SSE2__
 #include <immintrin.h>
 #endif
@@ -28,6 +30,7 @@ struct CopyParser {
     bool plain;       /* no quote or backslash in the record */
     bool header_done;
     char newline;   /* what ends a line; 0 until the first line end was seen */
+    bool is_crlf;   /* a carriage return precedes it */
     StrBuf encoded; /* input that is not converted to UTF-8 yet */
     Ctx decoding;   /* a conversion error, raised when the lines before it are done */
     char shown[SHOWN_BYTES_MAX + sizeof "..."];
@@ -223,7 +226,8 @@ static bool find_record_end(CopyParser *parser, size_t *end)
         if (parser->newline == 0 && !parser->in_quotes && (c == '\n' || c == '\r')) {
             if (c == '\r' && i + 1 == parser->input.len)
                 break; /* a line feed may follow */
-            parser->newline = c == '\r' && bytes[i + 1] != '\n' ? '\r' : '\n';
+            parser->is_crlf = c == '\r' && bytes[i + 1] == '\n';
+            parser->newline = parser->is_crlf ? '\n' : c;
         }
         if (parser->newline && c == parser->newline && !parser->in_quotes) {
             *end = i;
@@ -526,6 +530,61 @@ static uint64_t count_lines(const CopyParser *parser, Str record)
     return lines;
 }
 
+/* Where the character first stands outside quotes and without a backslash; else the length. */
+static size_t find_unprotected(const CopyOptions *options, Str record, char wanted)
+{
+    bool csv = options->format == COPY_CSV, inside = false;
+    const char *first = memchr(record.ptr, wanted, record.len);
+
+    if (first == NULL)
+        return record.len;
+    size_t before = (size_t)(first - record.ptr);
+    if (!memchr(record.ptr, csv ? options->quote : '\\', before))
+        return before;
+    for (size_t i = 0; i < record.len; i++) {
+        char c = record.ptr[i];
+
+        if (c == wanted && !inside)
+            return i;
+        if (csv ? inside && c == options->escape && c != options->quote : c == '\\')
+            i++;
+        else if (csv && c == options->quote)
+            inside = !inside;
+    }
+    return record.len;
+}
+
+static Status stray_line_end(Ctx *ctx, const CopyParser *parser, char c)
+{
+    const char *name = c == '\r' ? "carriage return" : "newline";
+    bool csv = parser->options.format == COPY_CSV;
+    Status st = error_raise(ctx, E_BAD_COPY_FORMAT, "%s %s found in data",
+                            csv ? "unquoted" : "literal", name);
+
+    if (csv)
+        error_hint(ctx, "Use quoted CSV field to represent %s.", name);
+    else
+        error_hint(ctx, "Use \"\\%c\" to represent %s.", c == '\r' ? 'r' : 'n', name);
+    return st;
+}
+
+/* All lines must end like the first. Cuts off the carriage return of CRLF. */
+static Status check_line_end(Ctx *ctx, const CopyParser *parser, bool has_newline, Str *record)
+{
+    char other = parser->newline == '\r' ? '\n' : '\r';
+    size_t at = find_unprotected(&parser->options, *record, other);
+    bool wants_return = parser->is_crlf && has_newline;
+
+    /* If the first line end is the last byte of the input, its kind is not known yet. */
+    if (at + 1 == record->len && (wants_return || parser->newline == 0)) {
+        record->len--;
+        return OK;
+    }
+    if (at < record->len)
+        return stray_line_end(ctx, parser, other);
+    return wants_return ? stray_line_end(ctx, parser, '\n') : OK;
+}
+
 /* The next whole record without its line end; false if there is none (yet). */
 static Status next_record(Ctx *ctx, CopyParser *parser, Str *out, bool *found)
 {
@@ -534,23 +593,23 @@ static Status next_record(Ctx *ctx, CopyParser *parser, Str *out, bool *found)
     *found = false;
     if (parser->ended || parser->at >= parser->input.len)
         return OK;
-    if (find_record_end(parser, &end)) {
+    bool has_newline = find_record_end(parser, &end);
+    if (has_newline) {
         *out = (Str){parser->input.ptr + parser->at, end - parser->at};
         parser->at = end + 1;
     } else if (parser->finished) {
         parser->plain = false;
-        if (parser->in_quotes)
-            return error_raise(ctx, E_BAD_COPY_FORMAT, "unterminated CSV quoted field");
         *out = (Str){parser->input.ptr + parser->at, parser->input.len - parser->at};
         parser->at = parser->input.len;
     } else {
         return OK;
     }
-    if (out->len && out->ptr[out->len - 1] == '\r')
-        out->len--;
-    parser->ended = str_equal(*out, STR("\\."));
+    parser->ended = str_equal(*out, STR("\\.")) || str_equal(*out, STR("\\.\r"));
     *found = !parser->ended;
-    return OK;
+    Status st = *found ? check_line_end(ctx, parser, has_newline, out) : OK;
+    if (st == OK && !has_newline && parser->in_quotes)
+        return error_raise(ctx, E_BAD_COPY_FORMAT, "unterminated CSV quoted field");
+    return st;
 }
 
 uint32_t copy_parser_fields(const CopyParser *parser)
@@ -615,10 +674,6 @@ Status copy_parser_next(Ctx *ctx, CopyParser *parser, Str *texts, uint32_t rows_
         if (!found)
             break;
         uint64_t lines = parser->plain ? 1 : count_lines(parser, record);
-        bool csv = parser->options.format == COPY_CSV;
-        if (parser->newline == '\r' && memchr(record.ptr, '\n', record.len) &&
-            !memchr(record.ptr, csv ? parser->options.quote : '\\', record.len))
-            FAIL(ctx, E_BAD_COPY_FORMAT, "%s newline found in data", csv ? "unquoted" : "literal");
         if (parser->header_done) {
             parser->lines[*rows] = parser->line;
             TRY(type_check_utf8(ctx, record));
@@ -655,10 +710,19 @@ static void write_text_field(StrBuf *out, const CopyOptions *options, Str value)
 
 static bool needs_quotes(const CopyOptions *options, Str value, bool alone)
 {
+    size_t at = 0;
+
     if (str_equal(value, options->null) || (alone && str_equal(value, STR("\\."))))
         return true;
-    for (size_t i = 0; i < value.len; i++) {
-        char c = value.ptr[i];
+    for (; at + LANES_COUNT <= value.len; at += LANES_COUNT) {
+        Lanes bytes = lanes_load(value.ptr + at);
+
+        if (LANES_WHERE((bytes == (uint8_t)options->delimiter) |
+                        (bytes == (uint8_t)options->quote) | (bytes == '\n') | (bytes == '\r')))
+            return true;
+    }
+    for (; at < value.len; at++) {
+        char c = value.ptr[at];
         if (c == options->delimiter || c == options->quote || c == '\n' || c == '\r')
             return true;
     }

@@ -133,10 +133,77 @@ static void records_are_cut_into_their_fields(void **state)
     }
 }
 
+/* The rows of one column, each followed by |, and then the error if there is one. */
+static void read_in_pieces(Scope *scope, CopyFormat format, Str input, size_t piece, StrBuf *out)
+{
+    CopyOptions options = {
+        .format = format, .delimiter = ',', .quote = '"', .escape = '"', .null = STR("\\N")};
+    CopyParser *parser = copy_parser_new(scope, &options, 1, NULL, NULL);
+    Status st = OK;
+    uint32_t rows;
+    Str text;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    for (size_t at = 0; at < input.len + piece && st == OK; at += piece) {
+        if (at < input.len)
+            copy_parser_feed(parser, (Str){input.ptr + at, MIN(piece, input.len - at)});
+        else
+            copy_parser_finish(parser);
+        while ((st = copy_parser_next(&ctx, parser, &text, 1, &rows)) == OK && rows)
+            strbuf_printf(out, "%.*s|", (int)text.len, text.ptr);
+    }
+    if (st != OK)
+        strbuf_append_c(out, ctx.error.message);
+    ctx_free(&ctx);
+}
+
+/* The results are PostgreSQL 15's. */
+static void lines_end_like_the_first(void **state)
+{
+    static const struct {
+        CopyFormat format;
+        const char *input, *result;
+    } cases[] = {
+        {COPY_TEXT, "a\r\nb\r\nc", "a|b|c|"},
+        {COPY_TEXT, "a\rb\r", "a|b|"},
+        {COPY_TEXT, "a\r", "a|"},
+        {COPY_TEXT, "a\nb\\\r\nc\\rd\n", "a|b\r|c\rd|"},
+        {COPY_TEXT, "a\r\nb\r\n\\.\r\n", "a|b|"},
+        {COPY_TEXT, "a\nb\rc\n", "a|literal carriage return found in data"},
+        {COPY_TEXT, "a\nb\r\n", "a|literal carriage return found in data"},
+        {COPY_TEXT, "a\nb\\\\\rc\n", "a|literal carriage return found in data"},
+        {COPY_TEXT, "a\r\nb\rc\r\n", "a|literal carriage return found in data"},
+        {COPY_TEXT, "a\r\nb\r", "a|literal carriage return found in data"},
+        {COPY_TEXT, "a\r\nb\n", "a|literal newline found in data"},
+        {COPY_TEXT, "a\rb\\t\nc\r", "a|literal newline found in data"},
+        {COPY_CSV, "a\r\n\"b\rc\nd\"\r\ne", "a|b\rc\nd|e|"},
+        {COPY_CSV, "\"a\r\n\"\n\"b\r\"\n", "a\r\n|b\r|"},
+        {COPY_CSV, "a\n\"b\"\r\n", "a|unquoted carriage return found in data"},
+        {COPY_CSV, "a\nb\rc\n", "a|unquoted carriage return found in data"},
+        {COPY_CSV, "a\r\n\"b\r\"\n", "a|unquoted newline found in data"},
+    };
+    Scope *scope = scope_open(NULL, "test");
+    StrBuf result;
+
+    (void)state;
+    strbuf_init(&result);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        for (size_t piece = 1; piece <= strlen(cases[i].input); piece++) {
+            strbuf_clear(&result);
+            read_in_pieces(scope, cases[i].format, str_from(cases[i].input), piece, &result);
+            assert_string_equal(strbuf_c(&result), cases[i].result);
+        }
+    }
+    strbuf_free(&result);
+    scope_close(scope);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(records_are_cut_into_their_fields),
+        cmocka_unit_test(lines_end_like_the_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
