@@ -95,6 +95,22 @@ def test_numbers(_):
         dbaspot.sql("VALUES ('NaN'::numeric), (1234567890123456.78)").arrow()
 
 
+def test_many_dates_and_decimals(_):
+    """Long columns are converted in bulk, and must give the objects that single rows give."""
+    columns = ("date '0001-01-01' + i * 36000, timestamp '1969-12-31' + i * interval '49:00:01.25', "
+               "timestamptz '9999-12-31 23:59:59.999999+00' - i * interval '20000 days 0.5 seconds', "
+               "((i - 50) / 1e9)::numeric(20, 10), i / 7.0, "
+               "CASE WHEN i % 3 > 0 THEN date '2024-02-28' + i END, CASE WHEN i % 3 > 1 THEN i::numeric(5, 2) END, "
+               "CASE WHEN i = 7 THEN 'infinity' ELSE timestamp '2024-01-01' END, "
+               "CASE WHEN i = 8 THEN '-infinity' ELSE date '2024-01-01' END")
+    query = f"SELECT {columns} FROM generate_series($1::int, $2::int) i"
+    singly = [dbaspot.sql(query, [i, i]).fetchone() for i in range(100)]
+    equal(repr(dbaspot.sql(query, [0, 99]).fetchall()), repr(singly))
+    equal(singly[1][:2], (datetime.date(99, 7, 26), datetime.datetime(1970, 1, 2, 1, 0, 1, 250000)))
+    with raises(dbaspot.DataError):
+        dbaspot.sql("SELECT timestamp '9999-12-01' + i * interval '1 day' FROM generate_series(1, 100) i").fetchall()
+
+
 def test_parameters(_):
     with dbaspot.connect() as connection:
         equal(connection.execute("SELECT ? + ?, '?' /* ? /* ? */ ? */, $x$?$x$", [1, 2]).fetchall(), [(3, "?", "?")])

@@ -8,7 +8,9 @@ import contextlib
 import datetime
 import decimal
 import enum
+import itertools
 import re
+from collections.abc import Iterator
 from typing import Any
 
 import pyarrow as pa
@@ -19,6 +21,10 @@ from . import _sqltype
 from ._sqltype import SqlType
 
 DAY_US = 86_400_000_000
+
+_EPOCH_ORDINAL = datetime.date(1970, 1, 1).toordinal()
+_PYTHON_DAYS = range(1 - _EPOCH_ORDINAL, datetime.date.max.toordinal() + 1 - _EPOCH_ORDINAL)  # since the epoch
+_BULK_ROWS_MIN = 32  # fewer values do not repay the calls of Arrow's kernels
 
 _ARRAY_ITEM = re.compile(r'"((?:[^"\\]|\\.)*)"|([^{},]+)|([{}])', re.DOTALL)
 _RECORD_FIELD = re.compile(r'[(,](?:"((?:[^"\\]|\\.|"")*)"|([^,()]*))', re.DOTALL)
@@ -242,9 +248,36 @@ def without_infinities(column: Any) -> Any:
     return pc.if_else(pc.less_equal(numbers, -largest), pa.scalar(python_type.min, kind), column)
 
 
+def _bulk_values(column: pa.Array) -> Iterator[Any] | None:
+    """Dates, timestamps and decimals without NULLs, several times faster than `to_pylist`. None if Python lacks a day."""
+    kind = column.type
+    if pa.types.is_decimal(kind):
+        return map(decimal.Decimal, column.cast(pa.string()).to_pylist())
+    is_date = pa.types.is_date32(kind)
+    numbers = column.cast(pa.int32() if is_date else pa.int64())
+    if any(bound // (1 if is_date else DAY_US) not in _PYTHON_DAYS for bound in pc.min_max(numbers).as_py().values()):
+        return None
+    if is_date:
+        return map(datetime.date.fromordinal, pc.add(numbers, _EPOCH_ORDINAL).to_pylist())
+    if kind.tz is None:
+        return map(datetime.datetime.fromisoformat, column.cast(pa.string()).to_pylist())
+    epoch, zeros = pa.scalar(0, kind).as_py(), itertools.repeat(0)
+    return map(epoch.__add__, map(datetime.timedelta, zeros, zeros, numbers.to_pylist()))
+
+
+def _has_bulk_values(column: pa.Array) -> bool:
+    kind = column.type
+    return len(column) - column.null_count >= _BULK_ROWS_MIN and bool(
+        pa.types.is_decimal(kind) or kind in (pa.date32(), pa.timestamp("us"), pa.timestamp("us", "UTC")))
+
+
 def _python_values(column: pa.Array, sql_type: SqlType) -> list[Any]:
     if sql_type.attributes:
         return list(column.to_pylist(maps_as_pydicts="lossy"))
+    if _has_bulk_values(column) and (values := _bulk_values(column.drop_null())):
+        if not column.null_count:
+            return list(values)
+        return [next(values) if is_valid else None for is_valid in column.is_valid().to_pylist()]
     with contextlib.suppress(OverflowError):
         return list(column.to_pylist())
     try:
@@ -296,7 +329,10 @@ class Converter:
         columns = []
         for at, sql_type in enumerate(self._types):
             values = _python_values(_convert(raw.column(at), sql_type, Numerics.TEXT), sql_type)
-            if _has_text_numerics(sql_type):
+            if sql_type.name == "numeric" and not sql_type.is_array:
+                if pa.types.is_string(raw.column(at).type):
+                    values = [None if value is None else decimal.Decimal(value) for value in values]
+            elif _has_text_numerics(sql_type):
                 values = [_with_decimals(value, sql_type) for value in values]
             if shapes := self._shapes(raw, at):
                 values = [_nest(value, shape) if shape else value for value, shape in zip(values, shapes, strict=True)]
