@@ -2,6 +2,7 @@
 //
 // The function's rows are collected with the number of the input row that made each. A full batch
 // is joined to those input rows, filtered and projected. unnest reads its arrays directly.
+// A LATERAL item that computes one row, such as a scalar function, adds columns to the whole batch.
 #include "exec/set_expand.h"
 
 #include "exec/join/join.h"
@@ -345,10 +346,159 @@ static bool match_lateral(Scope *scope, const Plan *plan, Expansion *self)
     return fits;
 }
 
+// --- a LATERAL item of one row ------------------------------------------------------------------
+
+/* A node of the item: it filters the rows, or adds columns to them. */
+typedef struct RowStep {
+    const Plan *node; /* NULL for the join's own condition */
+    ExprList conditions, columns;
+} RowStep;
+
+typedef struct RowExpansion {
+    Expansion base;
+    ARRAY(RowStep) steps;
+} RowExpansion;
+
+typedef struct RowStepState {
+    Filter *filter;
+    Eval **columns;
+} RowStepState;
+
+/* The state after those of the steps has the join's outputs. */
+static Status row_open(Worker *worker, Stage *stage, void **out)
+{
+    Status st = OK;
+    const RowExpansion *self = (RowExpansion *)stage;
+    RowStepState *states = *out =
+        scope_new_array(worker->scope, RowStepState, self->steps.count + 1);
+    Visible visible = visible_of(self->base.pairs);
+
+    for (uint32_t i = 0; i < self->steps.count; i++) {
+        const RowStep *step = &self->steps.data[i];
+
+        if (step->conditions.count)
+            TRY(filter_new(worker, step->conditions.data, step->conditions.count, &visible,
+                           &states[i].filter));
+        TRY(eval_compile_list(worker, &step->columns, &visible, &states[i].columns));
+    }
+    TRY(eval_compile_list(worker, &self->base.outputs, &visible,
+                          &states[self->steps.count].columns));
+done:
+    return st;
+}
+
+/* Replaces the batch by one with its first `kept` columns, followed by `count` computed ones. */
+static Status compute_columns(Worker *worker, Eval *const *evals, uint32_t count, uint32_t kept,
+                              Batch *rows)
+{
+    Status st = OK;
+    Vector *columns = scope_new_array(worker->batch, Vector, kept + count + 1);
+    const Vector *v;
+
+    for (uint32_t i = 0; i < kept; i++)
+        columns[i] = rows->columns[i];
+    for (uint32_t i = 0; i < count && rows->rows_count; i++) {
+        TRY(eval_run(worker, evals[i], rows, &v));
+        columns[kept + i] = *v;
+    }
+    *rows = (Batch){rows->rows_count, kept + count, columns};
+done:
+    return st;
+}
+
+static Status row_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
+{
+    Status st = OK;
+    const RowExpansion *self = (RowExpansion *)stage;
+    const RowStepState *states = arg;
+    const ExecCounters *counters = worker->query->env->counters;
+    Batch rows = {in->rows_count, self->base.input_width, in->columns};
+
+    for (uint32_t i = 0; i < self->steps.count; i++) {
+        const RowStep *step = &self->steps.data[i];
+
+        if (states[i].filter && rows.rows_count)
+            TRY(filter_run(worker, states[i].filter, &rows, &rows, NULL));
+        TRY(compute_columns(worker, states[i].columns, step->columns.count, rows.columns_count,
+                            &rows));
+        if (counters && step->node && step->node->node_id < counters->count) {
+            counters->nodes[step->node->node_id].loops += in->rows_count;
+            counters->nodes[step->node->node_id].rows += rows.rows_count;
+        }
+    }
+    TRY(compute_columns(worker, states[self->steps.count].columns, self->base.outputs.count, 0,
+                        &rows));
+    TRY(stage_emit(worker, stage, &rows));
+done:
+    return st;
+}
+
+static const StageOps row_ops = {.name = "expand row", .open = row_open, .push = row_push};
+
+/* Adds the steps for the nodes below this one, and then its own. */
+static bool add_row_steps(Scope *scope, RowExpansion *self, const Plan *node)
+{
+    Plan *pairs = self->base.pairs;
+    RowStep step = {.node = node};
+    bool fits = node->kind == PLAN_VALUES || add_row_steps(scope, self, node->children[0]);
+
+    if (node->kind == PLAN_FILTER) {
+        for (uint32_t i = 0; fits && i < node->filter.conditions.count; i++)
+            fits = add_expr(scope, &self->base, &step.conditions, node->filter.conditions.data[i]);
+    } else {
+        const ExprList *exprs =
+            node->kind == PLAN_VALUES ? node->values.rows : &node->project.exprs;
+
+        for (uint32_t i = 0; fits && i < node->columns_count; i++)
+            fits = type_equal(exprs->data[i]->type, node->columns[i].type) &&
+                   add_expr(scope, &self->base, &step.columns, exprs->data[i]);
+        for (uint32_t i = 0; i < node->columns_count; i++)
+            pairs->columns[pairs->columns_count++] = node->columns[i];
+    }
+    array_push(scope, &self->steps, step);
+    return fits;
+}
+
+/* NULL unless the join's right side is projections and filters over one row of values. */
+static Stage *row_expansion_new(Query *query, const Plan *plan, Stage *to)
+{
+    Scope *scope = query->scope;
+    const Plan *left = plan->children[0], *node = plan->children[1];
+    uint32_t width = left->columns_count;
+    bool filters = false;
+
+    for (; node->kind == PLAN_PROJECT || node->kind == PLAN_FILTER; node = node->children[0]) {
+        width += node->columns_count;
+        filters |= node->kind == PLAN_FILTER;
+    }
+    if (node->kind != PLAN_VALUES || node->values.rows_count != 1)
+        return NULL;
+    Expr *on = join_condition(scope, plan);
+    if (plan->join.type != JOIN_INNER && (plan->join.type != JOIN_LEFT || filters || on))
+        return NULL;
+    RowExpansion *self = scope_new(scope, RowExpansion);
+    Plan *pairs = self->base.pairs = plan_new(scope, PLAN_ROWS, width + node->columns_count);
+    RowStep last = {0};
+
+    self->base.input_width = pairs->columns_count = left->columns_count;
+    for (uint32_t i = 0; i < left->columns_count; i++)
+        pairs->columns[i] = left->columns[i];
+    bool fits = add_row_steps(scope, self, plan->children[1]) &&
+                (on == NULL || add_expr(scope, &self->base, &last.conditions, on));
+    array_push(scope, &self->steps, last);
+    for (uint32_t i = 0; fits && i < plan->columns_count; i++)
+        fits =
+            add_expr(scope, &self->base, &self->base.outputs, reference(scope, &plan->columns[i]));
+    return fits ? stage_init(query, &self->base.stage, &row_ops, to, false) : NULL;
+}
+
 Stage *set_expand_new(Query *query, const Plan *plan, Stage *to)
 {
     bool is_lateral = plan->kind == PLAN_JOIN && plan->join.dependent;
+    Stage *row = is_lateral ? row_expansion_new(query, plan, to) : NULL;
 
+    if (row)
+        return row;
     if (!is_lateral && plan->kind != PLAN_PROJECT_SET)
         return NULL;
     Expansion *self = scope_new(query->scope, Expansion);

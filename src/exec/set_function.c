@@ -5,6 +5,7 @@
 #include "exec/set_function.h"
 #include "exec/builders.h"
 #include "exec/demand/pace.h"
+#include "func/set_state.h"
 #include "sql/plan/routine_call.h"
 
 struct SetCursor {
@@ -14,6 +15,7 @@ struct SetCursor {
     const Vector **vectors; /* of the arguments, for the whole input batch */
     Datum *values;
     FuncCall call;
+    FuncCall lasting; /* see func/set_state.h */
     Scope *state_scope;
     Scope *batch_scope;
     const SqlType *types;
@@ -34,6 +36,7 @@ Status set_cursor_new(Worker *worker, const Expr *call, const Visible *visible,
     ASSERT(call->kind == EXPR_FUNC && call->func.info->set);
     cursor->worker = worker;
     cursor->expr = call;
+    cursor->lasting = (FuncCall){.ctx = worker->ctx, .func = call->func.info, .state_scope = scope};
     cursor->types = types;
     cursor->columns_count = columns_count;
     cursor->state_scope = scope_open(scope, "set function");
@@ -68,6 +71,7 @@ Status set_cursor_start(SetCursor *cursor, const Batch *in, uint32_t row)
                               .on_demand = cursor->on_demand,
                               .io = worker->query->env->io,
                               .session = worker->query->env->session,
+                              .state = set_initial_state(&cursor->lasting, cursor->state_scope),
                               .state_scope = cursor->state_scope};
     for (uint32_t i = 0; i < cursor->expr->args_count; i++) {
         if (row == 0)

@@ -8,6 +8,7 @@
 #include "func/padded.h"
 #include "func/regex_walk.h"
 #include "func/rows.h"
+#include "func/set_state.h"
 
 /* --- the operators --- */
 
@@ -259,22 +260,35 @@ typedef struct SetWalk {
     bool global;
     size_t piece_start; /* of regexp_split_to_table */
     bool last_given;
+    FuncCall *lasting; /* keeps the compiled patterns; may be NULL */
 } SetWalk;
+
+void *set_initial_state(FuncCall *lasting, Scope *scope)
+{
+    if (lasting->func->set != set_regexp_matches && lasting->func->set != set_regexp_split)
+        return NULL;
+    SetWalk *set = scope_new(scope, SetWalk);
+    set->lasting = lasting;
+    return set;
+}
 
 static Status start_set(FuncCall *call, const Datum *args, uint32_t args_count, bool splits,
                         SetWalk **out)
 {
     Status st = OK;
     RegexFlags flags = {0};
-    SetWalk *set = scope_new(call->state_scope, SetWalk);
+    SetWalk *set = call->state ? call->state : scope_new(call->state_scope, SetWalk);
+    Str pattern = strview_str(&args[1].string);
 
     if (args_count > 2)
         TRY(regex_parse_flags(call->ctx, strview_str(&args[2].string), &flags));
     if (splits && flags.global)
         TRY(regex_refuse_global(call));
     flags.ascii = func_is_ascii_twin(call->func);
-    TRY(regex_compile(call->ctx, call->state_scope, strview_str(&args[1].string), flags,
-                      &set->walk.regex));
+    if (set->lasting)
+        TRY(regex_find(set->lasting, pattern, flags, &set->walk.regex));
+    else
+        TRY(regex_compile(call->ctx, call->state_scope, pattern, flags, &set->walk.regex));
     set->walk.text = str_copy(call->state_scope, strview_str(&args[0].string));
     set->walk.skip_empty = splits;
     set->global = flags.global;
@@ -290,7 +304,7 @@ Status set_regexp_matches(FuncCall *call, const Datum *args, uint32_t args_count
     SetWalk *set = call->state;
     const RegexSpan *spans;
 
-    if (set == NULL)
+    if (set == NULL || set->walk.regex == NULL)
         TRY(start_set(call, args, args_count, false, &set));
     while (out->rows_count < BATCH_ROWS_MAX && !set->walk.ended) {
         TRY(regex_walk_next(call->ctx, &set->walk, &spans));
@@ -335,7 +349,7 @@ Status set_regexp_split(FuncCall *call, const Datum *args, uint32_t args_count, 
     Str piece;
     bool found;
 
-    if (set == NULL)
+    if (set == NULL || set->walk.regex == NULL)
         TRY(start_set(call, args, args_count, true, &set));
     while (out->rows_count < BATCH_ROWS_MAX) {
         TRY(split_next(call->ctx, set, &piece, &found));

@@ -3,6 +3,7 @@
 // Strings and lists: string_to_array, string_to_table, array_to_string. One cutter serves both
 // directions of splitting: at a delimiter, or into characters when it is NULL; an empty delimiter
 // cuts nothing. See kernel.h.
+#include "base/find.h"
 #include "func/datum_kernel.h"
 #include "func/elements.h"
 #include "func/padded.h"
@@ -43,7 +44,8 @@ static bool cut_next(Cut *cut, Str *out)
     if (!cut->has_delimiter) {
         length = char_bytes(text);
     } else if (cut->delimiter.len && text.len) {
-        const char *at = memmem(text.ptr, text.len, cut->delimiter.ptr, cut->delimiter.len);
+        Str by = cut->delimiter;
+        const char *at = by.len == 1 ? memchr(text.ptr, by.ptr[0], text.len) : str_find(text, by);
         if (at) {
             length = (size_t)(at - text.ptr);
             skip = cut->delimiter.len;
@@ -110,8 +112,10 @@ Status set_string_to_table(FuncCall *call, const Datum *args, uint32_t args_coun
         cut->delimiter = str_copy(call->state_scope, delimiter);
     }
     while (out->rows_count < BATCH_ROWS_MAX && cut_next(cut, &field)) {
-        Datum datum = field_datum(field, null_shown);
-        vector_put_datum(&out->columns[0], call->scope, out->rows_count++, BATCH_ROWS_MAX, &datum);
+        if (null_shown && str_equal(field, *null_shown))
+            kernel_set_null(call, &out->columns[0], out->rows_count++, BATCH_ROWS_MAX);
+        else
+            kernel_share_text(&out->columns[0], out->rows_count++, field);
     }
     *done = cut->ended;
     return OK;
