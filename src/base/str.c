@@ -210,12 +210,34 @@ char *strbuf_reserve(StrBuf *buf, size_t bytes)
     return buf->ptr + buf->len;
 }
 
+#define SHORT_COPY_BYTES 16
+
+/* Two moves that may overlap, which cost less than a call. REQUIRES: 1 to SHORT_COPY_BYTES. */
+static ALWAYS_INLINE void copy_short(char *to, const char *from, size_t count)
+{
+    if (count >= 8) {
+        memcpy(to, from, 8);
+        memcpy(to + count - 8, from + count - 8, 8);
+    } else if (count >= 4) {
+        memcpy(to, from, 4);
+        memcpy(to + count - 4, from + count - 4, 4);
+    } else {
+        to[0] = from[0];
+        to[count / 2] = from[count / 2];
+        to[count - 1] = from[count - 1];
+    }
+}
+
 void strbuf_append(StrBuf *buf, const void *bytes, size_t count)
 {
     if (count == 0)
         return;
-    memcpy(strbuf_reserve(buf, count), bytes, count);
+    char *to = strbuf_reserve(buf, count);
     buf->len += count;
+    if (count <= SHORT_COPY_BYTES)
+        copy_short(to, bytes, count);
+    else
+        memcpy(to, bytes, count);
 }
 
 void strbuf_append_str(StrBuf *buf, Str text)

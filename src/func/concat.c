@@ -64,6 +64,10 @@ static Status append_cast(FuncCall *call, StrBuf *buf, const Vector *v, uint32_t
         strbuf_append_str(buf, strview_str(&vector_at(v, StrView, row)));
         goto done;
     }
+    if (v->type.oid == OID_INT2 || v->type.oid == OID_INT4 || v->type.oid == OID_INT8) {
+        kernel_print(buf, call, v, row);
+        goto done;
+    }
     Datum datum = datum_from_vector(v, row);
     TRY(cast_datum(call->ctx, call->scope, &datum, sql_type(OID_TEXT), true, kernel_io(call),
                    &text));

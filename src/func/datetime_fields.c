@@ -326,15 +326,17 @@ Status func_date_trunc_timestamptz(KERNEL_PARAMS)
     TimeZone space;
     const TimeZone *zone = zone_of(call);
     FieldName name = {0};
+    bool needs_zone = call->func->args_count > 2;
 
     for (uint32_t i = truncate_quick_rows(call, args, rows, out); i < rows; i++) {
         if (!kernel_row_valid(out, i))
             continue;
-        if (call->func->args_count > 2 && timestamp_is_finite(KERNEL_ARG(int64_t, 1))) {
+        if (needs_zone && timestamp_is_finite(KERNEL_ARG(int64_t, 1))) {
             TRY(func_find_zone(call->ctx, KERNEL_STR(2), &space, &zone));
             /* Here an abbreviation whose meaning has changed stands for its whole zone. */
             const TimeZone *history = tzdata_abbreviation_history(zone);
             zone = history ? history : zone;
+            needs_zone = args[2]->form != VECTOR_CONST;
         }
         TRY(timestamptz_trunc(call->ctx, name_at(args[0], i, &name), KERNEL_ARG(int64_t, 1), zone,
                               &vector_flat(out, int64_t)[i]));

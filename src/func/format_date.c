@@ -230,6 +230,19 @@ static void put_half(Writer *w, bool second)
     }
 }
 
+/* Only an interval has a negative one. */
+static void put_fraction(Writer *w, int32_t value, int digits)
+{
+    if (value < 0) {
+        strbuf_printf(w->buf, "%0*d", digits, value);
+        return;
+    }
+    char *text = strbuf_reserve(w->buf, (size_t)digits);
+    w->buf->len += (size_t)digits;
+    for (; digits > 0; value /= 10)
+        text[--digits] = (char)('0' + value % 10);
+}
+
 static void put_time(Writer *w)
 {
     const Shown *s = w->shown;
@@ -246,11 +259,11 @@ static void put_time(Writer *w)
     case KEY_MI: put_number(w, s->at.minute, 2); break;
     case KEY_SS: put_number(w, s->at.second, 2); break;
     case KEY_MS:
-        strbuf_printf(w->buf, "%03d", s->at.us / 1000);
+        put_fraction(w, s->at.us / 1000, 3);
         put_ordinal(w, start);
         break;
     case KEY_US:
-        strbuf_printf(w->buf, "%06d", s->at.us);
+        put_fraction(w, s->at.us, 6);
         put_ordinal(w, start);
         break;
     case KEY_SSSS:
@@ -258,7 +271,7 @@ static void put_time(Writer *w)
         put_ordinal(w, start);
         break;
     default:
-        strbuf_printf(w->buf, "%0*d", id - KEY_FF1 + 1, s->at.us / divisors[id - KEY_FF1]);
+        put_fraction(w, s->at.us / divisors[id - KEY_FF1], id - KEY_FF1 + 1);
         put_ordinal(w, start);
         break;
     }

@@ -5,9 +5,9 @@
 #include "func/json_out.h"
 #include "func/padded.h"
 #include "func/rows.h"
+#include "types/numeric.h"
 #include "types/record.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* The elements from *at on: of the innermost dimension, or arrays of them. */
@@ -45,7 +45,7 @@ static void append_record(StrBuf *buf, const TypeIoContext *io, Oid type, Str by
 {
     RecordReader reader = record_read(bytes);
     Datum field, room;
-    char plain[16];
+    char plain[32];
 
     strbuf_append_char(buf, '{');
     for (uint32_t i = 0; record_next(&reader, &field); i++) {
@@ -55,8 +55,8 @@ static void append_record(StrBuf *buf, const TypeIoContext *io, Oid type, Str by
         if (name.len) {
             json_append_string(buf, name);
         } else {
-            snprintf(plain, sizeof plain, "f%u", i + 1);
-            json_append_string(buf, str_from(plain));
+            plain[0] = 'f';
+            json_append_string(buf, str_make(plain, 1 + int64_format(plain + 1, i + 1)));
         }
         strbuf_append_char(buf, ':');
         json_append_datum(buf, io, &field);
@@ -123,6 +123,11 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
     }
     if (type == OID_HSTORE) {
         jsonb_print(buf, datum_str(value), false);
+        return;
+    }
+    if (type == OID_INT4 || type == OID_INT8) {
+        buf->len +=
+            int64_format(strbuf_reserve(buf, 24), type == OID_INT4 ? value->int32 : value->int64);
         return;
     }
     const TypeInfo *info = type_info(type);

@@ -353,7 +353,10 @@ KERNEL_ROWS(func_reverse, {
     RESULT_BYTES(bytes, text.len);
     for (size_t at = 0; at < text.len;) {
         size_t n = char_bytes(text.ptr + at, text.len - at);
-        memcpy(bytes + text.len - at - n, text.ptr + at, n);
+        if (n == 1)
+            bytes[text.len - at - 1] = text.ptr[at];
+        else
+            memcpy(bytes + text.len - at - n, text.ptr + at, n);
         at += n;
     }
     set_string(out, i, bytes, text.len);
@@ -439,7 +442,40 @@ static Str translate_char(Str from, Str to, Str c, bool *found)
     return c;
 }
 
-KERNEL_ROWS(func_translate, {
+static Status translate_characters(KERNEL_PARAMS);
+
+/* With constant lists of ASCII characters, each byte is looked up in a table. 0 removes it. */
+Status func_translate(KERNEL_PARAMS)
+{
+    char table[256];
+
+    for (uint32_t k = 1; k <= 2; k++) {
+        if (args[k]->form != VECTOR_CONST || vector_is_null(args[k], 0) ||
+            !is_ascii(strview_str(args[k]->values)))
+            return translate_characters(call, args, rows, out);
+    }
+    Str from = strview_str(args[1]->values), to = strview_str(args[2]->values);
+    for (size_t c = 0; c < sizeof table; c++)
+        table[c] = (char)c;
+    for (size_t k = from.len; k-- > 0;) /* the first occurrence counts */
+        table[(unsigned char)from.ptr[k]] = k < to.len ? to.ptr[k] : '\0';
+    for (uint32_t i = 0; i < rows; i++) {
+        if (!kernel_row_valid(out, i))
+            continue;
+        Str text = KERNEL_STR(0);
+        size_t length = 0;
+        RESULT_BYTES(bytes, text.len);
+        for (size_t at = 0; at < text.len; at++) {
+            char c = table[(unsigned char)text.ptr[at]];
+            bytes[length] = c;
+            length += c != '\0';
+        }
+        set_string(out, i, bytes, length);
+    }
+    return OK;
+}
+
+KERNEL_ROWS(translate_characters, {
     Str text = KERNEL_STR(0);
     size_t length = 0;
     RESULT_BYTES(bytes, text.len * 4);

@@ -224,6 +224,8 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
     StrBuf text;
     Datum datum;
 
+    if (is_text && base.oid == OID_JSONB)
+        return cast_json_jsonb(call, in, rows, out);
     strbuf_init(&text);
     for (uint32_t row = 0; row < rows; row++) {
         if (!cast_row_valid(in, row))
@@ -237,8 +239,15 @@ static Status through_text(const CastCall *call, const Vector *in, uint32_t rows
             output(&text, in->type, in, row, call->io);
             value = text.len ? strbuf_str(&text) : value;
         }
+        if (base.oid == OID_TEXT) {
+            vector_flat(out, StrView)[row] = io_keep_string(call->scope, value);
+            continue;
+        }
         TRY(type_input(call->ctx, call->scope, base, value, call->io, &datum));
-        memcpy((char *)out->values + row * bytes, datum.bytes, bytes);
+        if (bytes == sizeof(uint64_t))
+            memcpy((char *)out->values + row * sizeof(uint64_t), datum.bytes, sizeof(uint64_t));
+        else
+            memcpy((char *)out->values + row * bytes, datum.bytes, bytes);
     }
 done:
     strbuf_free(&text);

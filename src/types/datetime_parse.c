@@ -812,13 +812,35 @@ static bool parse_iso_timestamp(Str text, int64_t *out)
     return true;
 }
 
+/* The same, followed by Z, +HH or +HH:MM as in RFC 3339 and in PostgreSQL's own output. */
+static bool parse_iso_instant(Str text, int64_t *local, int32_t *offset_s)
+{
+    if (text.len < 20)
+        return false;
+    const char *end = text.ptr + text.len;
+    size_t bytes = end[-1] == 'Z' ? 1 : end[-3] == ':' ? 6 : 3;
+    const char *zone = end - bytes;
+
+    *offset_s = 0;
+    if (bytes > 1) {
+        if ((zone[0] != '+' && zone[0] != '-') || !is_digit(zone[1]) || !is_digit(zone[2]) ||
+            !is_digit(end[-2]) || !is_digit(end[-1]))
+            return false;
+        int32_t hours = two_digits(zone + 1), minutes = bytes == 6 ? two_digits(zone + 4) : 0;
+        if (hours > 15 || minutes > 59)
+            return false;
+        *offset_s = (zone[0] == '-' ? -60 : 60) * (hours * 60 + minutes);
+    }
+    return zone[-1] != '.' && parse_iso_timestamp(str_make(text.ptr, text.len - bytes), local);
+}
+
 Status timestamp_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext *io, int64_t *out)
 {
     Status st = OK;
     DateTimeText fields;
     Decoder d = {.io = io};
 
-    if (!parse_iso_timestamp(text, out)) {
+    if (!parse_iso_timestamp(text, out) && !parse_iso_instant(text, out, &(int32_t){0})) {
         TRY(decode_text(ctx, text, "timestamp", &fields, &d));
         TRY(to_timestamp(ctx, text, &d, 0, out));
     }
@@ -833,9 +855,12 @@ Status timestamptz_parse(Ctx *ctx, Str text, int32_t typmod, const TypeIoContext
     DateTimeText fields;
     Decoder d = {.io = io};
     const TimeZone *zone = io ? io->zone : NULL;
+    int32_t offset_s;
 
     if (parse_iso_timestamp(text, out)) {
         *out -= timezone_offset_local(zone, *out) * US_PER_SECOND;
+    } else if (parse_iso_instant(text, out, &offset_s)) {
+        *out -= offset_s * US_PER_SECOND;
     } else {
         TRY(decode_text(ctx, text, "timestamp with time zone", &fields, &d));
         TRY(to_timestamp(ctx, text, &d, d.special ? 0 : offset_of(&d), out));

@@ -24,8 +24,15 @@ Datum datum_from_vector(const Vector *v, uint32_t row)
     size_t bytes = phys_size[v->phys];
 
     datum.is_null = v->validity && !bitmap_get(v->validity, at);
-    if (!datum.is_null)
-        memcpy(datum.bytes, (const char *)v->values + at * bytes, bytes);
+    if (datum.is_null)
+        return datum;
+    const char *value = (const char *)v->values + at * bytes;
+    switch (bytes) { /* a constant size spares a call */
+    case 4: memcpy(datum.bytes, value, 4); break;
+    case 8: memcpy(datum.bytes, value, 8); break;
+    case 16: memcpy(datum.bytes, value, 16); break;
+    default: memcpy(datum.bytes, value, bytes); break;
+    }
     return datum;
 }
 

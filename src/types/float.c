@@ -7,6 +7,7 @@
 #include "types/float.h"
 
 #include <errno.h>
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,14 +82,30 @@ static uint64_t choose(uint64_t lower, uint64_t value, uint64_t upper, int *expo
     return s + (value > middle || (value == middle && (s & 1)));
 }
 
+static ALWAYS_INLINE void strip_zeros(uint64_t *decimal, int *exponent, uint64_t power, int zeros)
+{
+    while (*decimal % power == 0) {
+        *decimal /= power;
+        *exponent += zeros;
+    }
+}
+
 static void set_digits(uint64_t decimal, int exponent, FloatDigits *out)
 {
     char buffer[24];
     int at = (int)sizeof buffer;
 
-    while (decimal >= 10 && decimal % 10 == 0) {
-        decimal /= 10;
-        exponent++;
+    if (decimal != 0 && decimal % 10 == 0) { /* a short value comes with up to 16 zeros */
+        strip_zeros(&decimal, &exponent, 100000000, 8);
+        strip_zeros(&decimal, &exponent, 10000, 4);
+        strip_zeros(&decimal, &exponent, 100, 2);
+        strip_zeros(&decimal, &exponent, 10, 1);
+    }
+    for (; decimal >= 100; decimal /= 100) {
+        uint32_t pair = (uint32_t)(decimal % 100);
+
+        buffer[--at] = (char)('0' + pair % 10);
+        buffer[--at] = (char)('0' + pair / 10);
     }
     do {
         buffer[--at] = (char)('0' + decimal % 10);
@@ -158,12 +175,33 @@ void float32_shortest_digits(float value, FloatDigits *out)
     set_digits(decimal, k, out);
 }
 
+/* Rounds the shortest digits instead of the exact ones. No tie lies between the two, or it would be
+   shorter or closer itself. False if the shortest digits are a tie, or too few to decide. */
+static bool round_shortest(double value, int digits, FloatDigits *out)
+{
+    uint64_t decimal = 0;
+
+    if (digits < 1 || digits > DBL_DIG || !(isnormal(value) || value == 0))
+        return false;
+    float_shortest_digits(value, out);
+    if (out->count <= digits)
+        return true;
+    if (out->count == digits + 1 && out->digits[digits] == '5')
+        return false;
+    for (int i = 0; i < digits; i++)
+        decimal = decimal * 10 + (uint64_t)(out->digits[i] - '0');
+    set_digits(decimal + (out->digits[digits] >= '5'), out->exponent + out->count - digits, out);
+    return true;
+}
+
 void float_round_digits(double value, int digits, FloatDigits *out)
 {
     char text[64];
     int count = 0;
     const char *p = text;
 
+    if (round_shortest(value, digits, out))
+        return;
     /* d<point>ddde+xx: the point is whatever the host's locale says. */
     snprintf(text, sizeof text, "%.*e", digits - 1, fabs(value));
     for (; *p != 'e'; p++) {

@@ -6,6 +6,7 @@
 
 #include "types/datetime.h"
 #include "types/io_int.h"
+#include "types/jsonb.h"
 #include "types/numeric.h"
 
 static Status pseudo_input(Ctx *ctx, Scope *scope UNUSED, SqlType type, Str text UNUSED,
@@ -278,6 +279,27 @@ done:
     return st;
 }
 
+/* One builder serves all rows. */
+static Status read_jsonb(ColumnReader *r)
+{
+    Status st = OK;
+    Scope *work = scope_open(NULL, "jsonb");
+    JsonbBuilder *builder = jsonb_builder_new(work);
+
+    for (uint32_t row = 0; row < r->rows; row++) {
+        r->row = row;
+        if (r->texts[row].ptr == NULL) {
+            set_null(r, row);
+            continue;
+        }
+        TRY(jsonb_put_text(r->ctx, builder, r->texts[row]));
+        TRY(jsonb_take(r->ctx, builder, r->scope, &vector_flat(r->out, StrView)[row]));
+    }
+done:
+    scope_close(work);
+    return st;
+}
+
 /* More than a batch has, so only a long list of literals is interrupted. */
 #define ROWS_PER_CANCEL_CHECK 16384
 
@@ -310,6 +332,7 @@ static Status read_column(ColumnReader *r, const TypeIoContext *io)
     case OID_INT4: return read_int32(r);
     case OID_INT8: return read_int64(r);
     case OID_DATE: return read_dates(r, io);
+    case OID_JSONB: return read_jsonb(r);
     case OID_TEXT:
     case OID_VARCHAR:
     case OID_BPCHAR: return read_strings(r);

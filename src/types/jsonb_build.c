@@ -69,7 +69,8 @@ static void end_value(JsonbBuilder *b, size_t at, uint32_t depth)
         item.key_len = b->keys.len - frame->key_at;
     }
     frame->depth = MAX(frame->depth, depth);
-    strbuf_append(&b->items, &item, sizeof item);
+    memcpy(strbuf_reserve(&b->items, sizeof item), &item, sizeof item);
+    b->items.len += sizeof item;
 }
 
 static void put_scalar(JsonbBuilder *b, JsonTag tag, Str bytes)
@@ -100,7 +101,7 @@ void jsonb_put_number(JsonbBuilder *b, const Numeric *value)
 {
     char bytes[1 + sizeof(int128_t)];
     int128_t coefficient = value->coefficient;
-    size_t length = sizeof coefficient;
+    size_t length = coefficient == (int64_t)coefficient ? sizeof(int64_t) : sizeof coefficient;
 
     ASSERT(!numeric_is_special(value));
     if (value->kind == NUMERIC_LONG) {
@@ -151,6 +152,20 @@ static int order_items(const void *a, const void *b)
     return order ? order : (x->at < y->at) - (x->at > y->at);
 }
 
+#define FEW_ITEMS 16
+
+static void sort_few(Item *items, uint32_t count)
+{
+    for (uint32_t i = 1; i < count; i++) {
+        Item item = items[i];
+        uint32_t at = i;
+
+        for (; at > 0 && order_items(&item, &items[at - 1]) < 0; at--)
+            items[at] = items[at - 1];
+        items[at] = item;
+    }
+}
+
 static uint32_t sort_items(const JsonbBuilder *b, Item *items, uint32_t count)
 {
     uint32_t kept = 0;
@@ -160,7 +175,9 @@ static uint32_t sort_items(const JsonbBuilder *b, Item *items, uint32_t count)
         items[i].key = b->keys.ptr + items[i].key_at;
         sorted = sorted && (i == 0 || order_items(&items[i - 1], &items[i]) < 0);
     }
-    if (!sorted && b->ctx == NULL)
+    if (!sorted && count <= FEW_ITEMS)
+        sort_few(items, count);
+    else if (!sorted && b->ctx == NULL)
         qsort(items, count, sizeof *items, order_items);
     else if (!sorted && sort_array(b->ctx, items, count, sizeof *items, order_items) != OK)
         return 0;
@@ -173,10 +190,36 @@ static uint32_t sort_items(const JsonbBuilder *b, Item *items, uint32_t count)
     return kept;
 }
 
-static void put_end(StrBuf *out, size_t *end, size_t length, uint32_t width)
+/* Writes a whole word, of which `width` bytes count. */
+static char *put_word(char *at, size_t word, uint32_t width)
 {
-    *end += length;
-    strbuf_append(out, end, width);
+    memcpy(at, &word, sizeof word);
+    return at + width;
+}
+
+/* The container's tag, depth, count and the ends of its parts. */
+static void put_header(StrBuf *out, bool object, uint16_t depth, const Item *items, uint32_t count)
+{
+    size_t bytes = 0, end = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        bytes += items[i].len + items[i].key_len;
+    int wide = MAX(bytes, count) > UINT16_MAX ? 2 : MAX(bytes, count) > UINT8_MAX ? 1 : 0;
+    uint32_t width = 1u << wide;
+    char *at = strbuf_reserve(out, JSONB_HEAD_BYTES + (2 * (size_t)count + 1) * width + sizeof end);
+
+    *at++ = (char)((object ? TAG_OBJECT : TAG_ARRAY) | wide << 4);
+    at = put_word(at, depth, sizeof depth);
+    at = put_word(at, count, width);
+    for (uint32_t i = 0; object && i < count; i++) {
+        end += items[i].key_len;
+        at = put_word(at, end, width);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        end += items[i].len;
+        at = put_word(at, end, width);
+    }
+    out->len = (size_t)(at - out->ptr);
 }
 
 void jsonb_put_close(JsonbBuilder *b)
@@ -185,21 +228,11 @@ void jsonb_put_close(JsonbBuilder *b)
     Item *items = b->items.ptr ? (Item *)b->items.ptr + frame.first : NULL;
     uint32_t count = items_count(b) - frame.first;
     uint16_t depth = (uint16_t)MIN(frame.depth + 1, JSONB_DEPTH_MAX + 1);
-    size_t bytes = 0, end = 0;
 
     if (frame.object && count)
         count = sort_items(b, items, count);
-    for (uint32_t i = 0; i < count; i++)
-        bytes += items[i].len + items[i].key_len;
-    int wide = MAX(bytes, count) > UINT16_MAX ? 2 : MAX(bytes, count) > UINT8_MAX ? 1 : 0;
     strbuf_clear(&b->spare);
-    strbuf_append_char(&b->spare, (char)((frame.object ? TAG_OBJECT : TAG_ARRAY) | wide << 4));
-    strbuf_append(&b->spare, &depth, sizeof depth);
-    strbuf_append(&b->spare, &count, (size_t)1 << wide);
-    for (uint32_t i = 0; frame.object && i < count; i++)
-        put_end(&b->spare, &end, items[i].key_len, 1u << wide);
-    for (uint32_t i = 0; i < count; i++)
-        put_end(&b->spare, &end, items[i].len, 1u << wide);
+    put_header(&b->spare, frame.object, depth, items, count);
     for (uint32_t i = 0; frame.object && i < count; i++)
         strbuf_append(&b->spare, items[i].key, items[i].key_len);
     for (uint32_t i = 0; i < count; i++)
@@ -248,19 +281,46 @@ done:
 
 /* --- out of text --- */
 
-static Status put_string(Ctx *ctx, JsonbBuilder *b, Str quoted, bool *wants_key)
+#define TOKENS_PER_CANCEL_CHECK 64
+
+static Status put_string(Ctx *ctx, JsonbBuilder *b, Str quoted, bool has_escapes, bool *wants_key)
 {
     Status st = OK;
+    Str plain = {quoted.ptr + 1, quoted.len - 2};
 
-    strbuf_clear(&b->text);
-    TRY(json_append_unquoted(ctx, &b->text, quoted));
+    if (has_escapes && memchr(plain.ptr, '\\', plain.len)) {
+        strbuf_clear(&b->text);
+        TRY(json_append_unquoted(ctx, &b->text, quoted));
+        plain = strbuf_str(&b->text);
+    }
     if (*wants_key)
-        jsonb_put_key(b, strbuf_str(&b->text));
+        jsonb_put_key(b, plain);
     else
-        jsonb_put_string(b, strbuf_str(&b->text));
+        jsonb_put_string(b, plain);
     *wants_key = false;
 done:
     return st;
+}
+
+/* A checked number of at most 18 characters, unless it has an exponent. */
+static bool read_short_number(Str text, Numeric *out)
+{
+    bool negative = text.ptr[0] == '-';
+    int64_t value = 0;
+    int scale = 0;
+
+    if (text.len > 18)
+        return false;
+    for (size_t i = negative; i < text.len; i++) {
+        if (text.ptr[i] == '.')
+            scale = (int)(text.len - i - 1);
+        else if (text.ptr[i] > '9')
+            return false;
+        else
+            value = value * 10 + (text.ptr[i] - '0');
+    }
+    *out = (Numeric){.coefficient = negative ? -value : value, .scale = scale};
+    return true;
 }
 
 static Status put_number(Ctx *ctx, JsonbBuilder *b, Str text)
@@ -268,7 +328,8 @@ static Status put_number(Ctx *ctx, JsonbBuilder *b, Str text)
     Status st = OK;
     Numeric number;
 
-    TRY(numeric_parse(ctx, b->scope, text, &number));
+    if (!read_short_number(text, &number))
+        TRY(numeric_parse(ctx, b->scope, text, &number));
     jsonb_put_number(b, &number);
 done:
     return st;
@@ -282,9 +343,14 @@ Status jsonb_put_text(Ctx *ctx, JsonbBuilder *b, Str text)
     bool wants_key = false;
 
     TRY(json_check(ctx, text));
-    while (at < end) {
-        TRY(ctx_check_cancel(ctx));
-        Str token = json_token((Str){at, (size_t)(end - at)});
+    bool has_escapes = memchr(text.ptr, '\\', text.len) != NULL;
+    for (uint32_t tokens = 0; at < end; tokens++) {
+        Str token = {at, 1};
+
+        if (tokens % TOKENS_PER_CANCEL_CHECK == 0)
+            TRY(ctx_check_cancel(ctx));
+        if (*at != ' ' && *at != ':' && *at != ',')
+            token = json_token((Str){at, (size_t)(end - at)});
         at = token.ptr + token.len;
         switch (token.len ? token.ptr[0] : ' ') {
         case ' ':
@@ -302,7 +368,7 @@ Status jsonb_put_text(Ctx *ctx, JsonbBuilder *b, Str text)
             wants_key = false;
             break;
         case ',': wants_key = top(b)->object; break;
-        case '"': TRY(put_string(ctx, b, token, &wants_key)); break;
+        case '"': TRY(put_string(ctx, b, token, has_escapes, &wants_key)); break;
         case 't':
         case 'f': jsonb_put_bool(b, token.ptr[0] == 't'); break;
         case 'n': jsonb_put_null(b); break;

@@ -180,6 +180,11 @@ static size_t piece_to_case(char *out, Str text, UnicodeCase to, bool *in_word)
         ascii_to_case(out, text, to == UNICODE_UPPER ? 'a' : 'A');
         return text.len;
     }
+    if (to == UNICODE_INITCAP && !*in_word && text.len && is_ascii(text)) {
+        unicode_ascii_to_case(out, text, to);
+        *in_word = u_isalnum(out[text.len - 1]);
+        return text.len;
+    }
     for (int64_t i = 0; i < (int64_t)text.len;) {
         UChar32 c;
         U8_NEXT(text.ptr, i, (int64_t)text.len, c);

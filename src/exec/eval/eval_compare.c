@@ -85,18 +85,34 @@ static uint32_t best_arg(const Eval *eval, uint32_t row, int sign)
         ((T *)values)[row] = sign > 0 ? MAX(best, x) : MIN(best, x);    \
     }
 
-/* False, with nothing done, unless the arguments are held as integers and have no NULLs. */
-static bool keep_integer_extremes(const Eval *eval, uint32_t rows, int sign)
+/* NaN is the largest value. Of equal ones the first stays. */
+static void keep_float_extremes(double *values, const Vector *v, uint32_t rows, bool is_first,
+                                int sign)
+{
+    for (uint32_t row = 0; row < rows; row++) {
+        double x = vector_at(v, double, row), best = is_first ? x : values[row];
+
+        if (UNLIKELY(__builtin_isunordered(x, best)))
+            values[row] = (__builtin_isnan(x) != 0) == (sign > 0) ? x : best;
+        else
+            values[row] = sign > 0 ? (x > best ? x : best) : (x < best ? x : best);
+    }
+}
+
+/* False, with nothing done, unless the arguments are held as integers or doubles, without NULLs. */
+static bool keep_number_extremes(const Eval *eval, uint32_t rows, int sign)
 {
     PhysType phys = eval->result.phys;
     void *values = eval->values;
-    bool suits = phys == PHYS_INT32 || phys == PHYS_INT64;
+    bool suits = phys == PHYS_INT32 || phys == PHYS_INT64 || phys == PHYS_FLOAT64;
 
     for (uint32_t i = 0; i < eval->args_count; i++)
         suits &= eval->vectors[i]->validity == NULL;
     for (uint32_t i = 0; suits && i < eval->args_count; i++) {
         const Vector v = *eval->vectors[i];
-        if (phys == PHYS_INT32)
+        if (phys == PHYS_FLOAT64)
+            keep_float_extremes(values, &v, rows, i == 0, sign);
+        else if (phys == PHYS_INT32)
             KEEP_EXTREMES(int32_t)
         else
             KEEP_EXTREMES(int64_t)
@@ -117,7 +133,7 @@ static Status run_extreme(Worker *worker, Eval *eval, const Batch *in, const Vec
         TRY(eval_coerce(worker, eval, rows, &eval->vectors[i]));
     size_t width = phys_size[eval->result.phys];
     uint64_t *validity = eval_result_validity(worker, eval, rows);
-    bool is_done = keep_integer_extremes(eval, rows, sign);
+    bool is_done = keep_number_extremes(eval, rows, sign);
     for (uint32_t row = 0; row < rows && !is_done; row++) {
         uint32_t best = best_arg(eval, row, sign);
         if (best == UINT32_MAX) {
