@@ -175,16 +175,18 @@ class Duckdb(Client):
     def __init__(self, options: Options) -> None:
         super().__init__(options)
         self.peer = peers.Duckdb(options.directory, options.threads, None)
+        self.cursor = self.peer.connect()
         # With these, one schema serves both systems.
         self.execute("SET integer_division = true")
         self.execute("CREATE TYPE jsonb AS json")
 
     def execute(self, statement: str) -> None:
-        self.peer.execute(statement)
+        self.cursor.execute(statement)
 
     def fetch(self, statement: str) -> Any:
-        cursor = self.peer.execute(statement)
-        return cursor.to_arrow_table() if self.options.arrow else cursor.fetchall()
+        if self.options.arrow:
+            return self.cursor.sql(statement).to_arrow_table()
+        return self.cursor.execute(statement).fetchall()
 
     def load(self, table: str, path: str) -> None:
         self.peer.copy(table, path)

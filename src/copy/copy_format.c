@@ -708,22 +708,21 @@ static void write_text_field(StrBuf *out, const CopyOptions *options, Str value)
     }
 }
 
-static bool needs_quotes(const CopyOptions *options, Str value, bool alone)
+/* Whether the value at the end of `out` has a character that needs quotes or an escape. */
+static bool has_special(StrBuf *out, size_t start, const CopyOptions *options)
 {
-    size_t at = 0;
+    /* Zeros follow, so that the last block is whole. */
+    memset(strbuf_reserve(out, LANES_COUNT), 0, LANES_COUNT);
+    for (size_t at = start; at < out->len; at += LANES_COUNT) {
+        Lanes bytes = lanes_load(out->ptr + at);
+        uint32_t found = LANES_WHERE(bytes == (uint8_t)options->delimiter);
 
-    if (str_equal(value, options->null) || (alone && str_equal(value, STR("\\."))))
-        return true;
-    for (; at + LANES_COUNT <= value.len; at += LANES_COUNT) {
-        Lanes bytes = lanes_load(value.ptr + at);
-
-        if (LANES_WHERE((bytes == (uint8_t)options->delimiter) |
-                        (bytes == (uint8_t)options->quote) | (bytes == '\n') | (bytes == '\r')))
-            return true;
-    }
-    for (; at < value.len; at++) {
-        char c = value.ptr[at];
-        if (c == options->delimiter || c == options->quote || c == '\n' || c == '\r')
+        if (options->format == COPY_CSV)
+            found |=
+                LANES_WHERE((bytes == (uint8_t)options->quote) | (bytes == '\n') | (bytes == '\r'));
+        else
+            found |= LANES_WHERE((bytes == '\\') | ((bytes >= '\b') & (bytes <= '\r')));
+        if (found)
             return true;
     }
     return false;
@@ -748,17 +747,13 @@ static void write_csv_field(StrBuf *out, const CopyOptions *options, Str value, 
 static void format_tail(StrBuf *out, StrBuf *scratch, size_t start, const CopyOptions *options,
                         bool force, bool alone)
 {
-    Str value = rest_of(strbuf_str(out), start);
     bool csv = options->format == COPY_CSV;
-    bool plain = true;
+    bool plain = !has_special(out, start, options);
+    Str value = rest_of(strbuf_str(out), start);
 
-    if (csv)
-        plain = !force && !needs_quotes(options, value, alone);
-    else
-        for (size_t i = 0; i < value.len && plain; i++) {
-            char c = value.ptr[i];
-            plain = c != '\\' && c != options->delimiter && !(c >= '\b' && c <= '\r');
-        }
+    if (csv &&
+        (force || str_equal(value, options->null) || (alone && str_equal(value, STR("\\.")))))
+        plain = false;
     if (plain)
         return;
     strbuf_clear(scratch);
@@ -770,19 +765,48 @@ static void format_tail(StrBuf *out, StrBuf *scratch, size_t start, const CopyOp
     strbuf_append_str(out, strbuf_str(scratch));
 }
 
-/* tidy: allow parameters -- a row, how it is written, and the session's formats belong together */
-void copy_write_row(StrBuf *out, const CopyOptions *options, const Batch *batch, uint32_t row,
-                    uint32_t columns_count, const bool *force_quote, const TypeIoContext *io)
+/* Whether a number, even NaN or an infinity, could contain the character. */
+static bool may_be_in_number(char c)
 {
-    StrBuf scratch;
+    return c == '\0' || strchr("0123456789+-.eNaInfity", c) != NULL;
+}
+
+static bool are_numbers_plain(const CopyOptions *options)
+{
+    if (options->format != COPY_CSV)
+        return !may_be_in_number(options->delimiter);
+    return !may_be_in_number(options->delimiter) && !may_be_in_number(options->quote) &&
+           (options->null.len == 0 || !may_be_in_number(options->null.ptr[0]));
+}
+
+void copy_prepare_writer(CopyRowWriter *writer, const Batch *batch)
+{
+    bool are_plain = are_numbers_plain(writer->options);
+
+    for (uint32_t i = 0; i < writer->columns_count; i++) {
+        CopyColumn *column = &writer->columns[i];
+        Oid type = batch->columns[i].type.oid;
+        bool is_number = type == OID_INT2 || type == OID_INT4 || type == OID_INT8 ||
+                         type == OID_NUMERIC || type == OID_FLOAT4 || type == OID_FLOAT8;
+
+        column->output = type_output_function(batch->columns[i].type);
+        column->is_plain = is_number && are_plain && !column->force_quote;
+    }
+}
+
+void copy_write_row(StrBuf *out, const CopyRowWriter *writer, const Batch *batch, uint32_t row)
+{
+    const CopyOptions *options = writer->options;
+    StrBuf scratch = {0};
 
     if (options->format == COPY_BINARY) {
-        copy_write_binary_row(out, batch, row, columns_count, io);
+        copy_write_binary_row(out, batch, row, writer->columns_count, writer->io);
         return;
     }
-    strbuf_init(&scratch);
-    for (uint32_t i = 0; i < columns_count; i++) {
+    for (uint32_t i = 0; i < writer->columns_count; i++) {
+        const CopyColumn *column = &writer->columns[i];
         const Vector *v = &batch->columns[i];
+
         if (i)
             strbuf_append_char(out, options->delimiter);
         if (vector_is_null(v, row)) {
@@ -790,12 +814,14 @@ void copy_write_row(StrBuf *out, const CopyOptions *options, const Batch *batch,
             continue;
         }
         size_t start = out->len;
-        type_output(out, v->type, v, row, io);
-        format_tail(out, &scratch, start, options, force_quote && force_quote[i],
-                    columns_count == 1);
+        column->output(out, v->type, v, row, writer->io);
+        if (!column->is_plain)
+            format_tail(out, &scratch, start, options, column->force_quote,
+                        writer->columns_count == 1);
     }
     strbuf_append_char(out, '\n');
-    strbuf_free(&scratch);
+    if (scratch.ptr)
+        strbuf_free(&scratch);
 }
 
 void copy_write_header(StrBuf *out, const CopyOptions *options, const char *const *names,

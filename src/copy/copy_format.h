@@ -74,9 +74,24 @@ const char *copy_parser_bad_text(const CopyParser *parser);
 /* Bytes that are kept for the next call. */
 size_t copy_parser_pending(const CopyParser *parser);
 
-/* Appends one row and its newline. `force_quote`: one flag a column, may be NULL. */
-void copy_write_row(StrBuf *out, const CopyOptions *options, const Batch *batch, uint32_t row,
-                    uint32_t columns_count, const bool *force_quote, const TypeIoContext *io);
+/* How the values of one column are written as text or CSV. */
+typedef struct CopyColumn {
+    bool force_quote;
+    TypeOutput output;
+    bool is_plain; /* no value needs quotes or escapes */
+} CopyColumn;
+
+typedef struct CopyRowWriter {
+    const CopyOptions *options;
+    const TypeIoContext *io;
+    CopyColumn *columns;
+    uint32_t columns_count;
+} CopyRowWriter;
+
+/* Sets `output` and `is_plain` of the columns, for the types of this batch. */
+void copy_prepare_writer(CopyRowWriter *writer, const Batch *batch);
+/* Appends one row and its newline. */
+void copy_write_row(StrBuf *out, const CopyRowWriter *writer, const Batch *batch, uint32_t row);
 void copy_write_header(StrBuf *out, const CopyOptions *options, const char *const *names,
                        uint32_t count);
 /* Converts what was appended from `start` on to the options' encoding. In binary format that is one

@@ -46,10 +46,11 @@ Status copy_out_batch(void *arg, Ctx *ctx, const Batch *batch)
     }
     if (out->options.format == COPY_BINARY)
         TRY(copy_check_row_ids(ctx, out->plan, batch));
+    if (batch->rows_count)
+        copy_prepare_writer(&out->writer, batch);
     for (uint32_t row = 0; row < batch->rows_count; row++) {
         size_t start = out->buffer.len;
-        copy_write_row(&out->buffer, &out->options, batch, row, out->columns_count,
-                       out->force_quote, out->io);
+        copy_write_row(&out->buffer, &out->writer, batch, row);
         TRY(copy_encode(ctx, &out->buffer, start, &out->options, batch));
         out->rows++;
         TRY(send_out(out, ctx));
@@ -73,13 +74,13 @@ Status copy_out_begin(Ctx *ctx, Scope *scope, CopyOut *out)
 {
     Status st = OK;
     const PlannedStatement *plan = out->plan;
-    bool *force_quote = scope_new_array(scope, bool, out->columns_count + 1);
+    CopyColumn *columns = scope_new_array(scope, CopyColumn, out->columns_count + 1);
 
     for (uint32_t i = 0; i < out->columns_count; i++)
-        force_quote[i] =
+        columns[i].force_quote =
             out->options.force_quote_all ||
             copy_names_include(&out->options.force_quote, str_from(plan->result_columns[i].name));
-    out->force_quote = force_quote;
+    out->writer = (CopyRowWriter){&out->options, out->io, columns, out->columns_count};
     if (out->options.format == COPY_PARQUET)
         TRY(copy_parquet_writer(ctx, scope, out->file, &out->options, plan, &out->parquet));
     if (out->options.format == COPY_BINARY)

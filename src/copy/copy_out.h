@@ -14,7 +14,7 @@ typedef struct CopyOut {
     void *send_arg;
     CopyOptions options;
     const PlannedStatement *plan;
-    const bool *force_quote;
+    CopyRowWriter writer;
     uint32_t columns_count;
     StrBuf buffer;
     File *file;             /* NULL: to the client */

@@ -20,6 +20,9 @@ static char *put2(char *at, int value)
 static char *put_number(char *at, int64_t value, int width)
 {
     char digits[24];
+
+    if (width == 4 && value >= 0 && value <= 9999) /* a year */
+        return put2(put2(at, (int)value / 100), (int)value % 100);
     int length = (int)int64_format(digits, value);
 
     for (int i = length; i < width; i++)
