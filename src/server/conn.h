@@ -104,6 +104,7 @@ struct Conn {
     StrBuf in; /* received, [0, in_at) handled */
     size_t in_at;
     size_t read_bytes; /* of the next read: grows while reads fill it */
+    size_t copy_bytes; /* of COPY data, given to the session since it last ran */
     StrBuf out;        /* being written: by the loop, or by the pool thread while CONN_POOL */
     bool has_answer;   /* `out` holds a ReadyForQuery that the client waits for */
     uv_write_t write;

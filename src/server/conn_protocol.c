@@ -520,13 +520,13 @@ static void handle_message(Conn *conn, char type, WireReader *reader)
 }
 
 /* One message of a COPY; true when enough has been gathered to be worked on. */
-static bool handle_copy_message(Conn *conn, char type, Str payload, size_t *gathered)
+static bool handle_copy_message(Conn *conn, char type, Str payload)
 {
     switch (type) {
     case 'd':
         session_copy_data(conn->session, payload);
-        *gathered += payload.len;
-        return *gathered >= COPY_PIECE_BYTES;
+        conn->copy_bytes += payload.len;
+        return conn->copy_bytes >= COPY_PIECE_BYTES;
     case 'c': session_copy_done(conn->session); return true;
     case 'f': {
         WireReader reader = {.rest = payload};
@@ -575,17 +575,18 @@ static bool process_copy(Conn *conn)
 {
     char type;
     Str payload;
-    size_t gathered = 0;
     bool work = false;
 
     while (!work && conn_next_message(conn, &type, &payload))
-        work = handle_copy_message(conn, type, payload, &gathered);
+        work = handle_copy_message(conn, type, payload);
     if (!work && !conn->wants_close && !conn->at_eof && session_is_streaming(conn->session)) {
         conn_flush(conn);
         work = !conn->is_closing && !conn_is_clogged(conn);
     }
-    if (work)
+    if (work) {
+        conn->copy_bytes = 0;
         step_request(conn, conn->request);
+    }
     return work;
 }
 

@@ -486,6 +486,19 @@ def test_copy(server):
             expect(c.value("SELECT count(*) FROM copied") == "3", "rows of a failed COPY")
 
 
+def test_copy_reads_rows_while_they_arrive(server):
+    """psql sends small messages. They must not pile up in memory until CopyDone."""
+    with Client(server) as c, Client(server) as other:
+        c.run("CREATE TABLE arriving (a int)")
+        c.send(query("COPY arriving FROM STDIN"))
+        c.until("G")
+        c.send(message("d", b"wrong\n"))
+        for _ in range(40):
+            c.send(message("d", b"1234567\n" * 1024))
+            other.value("SELECT 1")  # lets the server read each message by itself
+        expect(error_of(c.until_ready()) == "22P02", "the error must come before CopyDone")
+
+
 def test_copy_that_waits(server):
     """Rows for which a lock must be waited for are given again, also where many rows become a load."""
     count = 60_000
