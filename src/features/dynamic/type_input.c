@@ -50,24 +50,54 @@ done:
 }
 
 /* Leaves an error in the context if the value is at fault, and returns any other. */
-static Status try_input(Session *session, FuncCall *call, const Datum *arg, bool *is_valid)
+static Status try_input(Session *session, FuncCall *call, NamedType *named, Str text,
+                        bool *is_valid)
 {
-    NamedType named;
-    Status st = find_type(session, call, &arg[1], &named);
+    Status st = read_value(session, call, named, text);
 
-    if (st != OK)
-        return st;
-    st = read_value(session, call, &named, datum_str(&arg[0]));
     *is_valid = st == OK;
     return st != OK && error_blames_value(st) ? OK : st;
 }
 
+/* The built-in type that the last row has named. */
+typedef struct KeptType {
+    char name[64];
+    size_t name_bytes; /* 0: none */
+    SqlType type;
+} KeptType;
+
+/* Parsing the name costs ten times as much as reading most values, so its type is kept. */
+static Status find_kept_type(Session *session, FuncCall *call, const Datum *name, NamedType *out)
+{
+    Status st = OK;
+    Str text = datum_str(name);
+
+    if (call->state == NULL)
+        call->state = scope_new(call->state_scope, KeptType);
+    KeptType *kept = call->state;
+    if (text.len && str_equal(text, str_make(kept->name, kept->name_bytes))) {
+        *out = (NamedType){.type = kept->type};
+        return OK;
+    }
+    TRY(find_type(session, call, name, out));
+    if (out->domain == NULL && !type_is_user(out->type.oid) && text.len <= sizeof kept->name) {
+        memcpy(kept->name, text.ptr, text.len);
+        kept->name_bytes = text.len;
+        kept->type = out->type;
+    }
+done:
+    return st;
+}
+
 Status dynamic_input_is_valid(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
-    Status st = try_input(session, call, arg, &out->boolean);
+    Status st = OK;
+    NamedType named;
 
-    if (st == OK)
-        error_clear(call->ctx);
+    TRY(find_kept_type(session, call, &arg[1], &named));
+    TRY(try_input(session, call, &named, datum_str(&arg[0]), &out->boolean));
+    error_clear(call->ctx);
+done:
     return st;
 }
 
@@ -75,8 +105,11 @@ Status dynamic_input_error_info(Session *session, FuncCall *call, const Datum *a
 {
     const Error *error = &call->ctx->error;
     bool is_valid;
-    Status st = try_input(session, call, arg, &is_valid);
+    NamedType named;
+    Status st = find_type(session, call, &arg[1], &named);
 
+    if (st == OK)
+        st = try_input(session, call, &named, datum_str(&arg[0]), &is_valid);
     if (st != OK)
         return st;
     const char *parts[] = {error->message, error->detail, error->hint,
