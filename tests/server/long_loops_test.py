@@ -20,7 +20,7 @@ SLOW = [
     r"repeat('a', 60) || '!' ~ '^(a*)*(a*)*\1\2$'",
     r"repeat('a', 1000000) ~ '(?=(a|b)*\d)'",
     "repeat('a', 1000000) LIKE '%' || repeat('_', 500000) || 'b'",
-    "translate(repeat('a', 500000), repeat('b', 500000), '')",
+    "translate(repeat('a', 500000), repeat('é', 500000), '')",
     "ltrim(repeat('a', 500000), repeat('b', 500000) || 'a')",
     "array_fill(1, ARRAY[200000]) && array_fill(2, ARRAY[200000])",
     "polygon(60000, circle '0,0,5') <-> polygon(60000, circle '20,0,5')",
