@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Copies the values of a vector of any form into consecutive memory. Implemented in vector.c.
+// Copies the values of a vector of any form into consecutive memory, for operators and writers that
+// gather batches into columns. Implemented in vector.c.
 #ifndef DBASPOT_TYPES_VECTOR_GATHER_H
 #define DBASPOT_TYPES_VECTOR_GATHER_H
 

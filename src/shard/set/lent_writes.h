@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A copy of a branch's writes, on its way to a query fragment. See CALL_LEND_WRITES.
+// A copy of a branch's writes, on its way to a query fragment. The branch makes it for
+// CALL_LEND_WRITES, and the fragment takes it when it starts on its own thread.
 #ifndef DBASPOT_SHARD_SET_LENT_WRITES_H
 #define DBASPOT_SHARD_SET_LENT_WRITES_H
 

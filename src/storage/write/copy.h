@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Copies between write sets. Implemented in writeset.c.
+// Copies between write sets, so that another thread can read a transaction's writes while it goes
+// on. For query fragments at shards. Implemented in writeset.c.
 #ifndef DBASPOT_STORAGE_WRITE_COPY_H
 #define DBASPOT_STORAGE_WRITE_COPY_H
 

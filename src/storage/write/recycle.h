@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reuse of a write set by another transaction, which saves four allocations. In writeset.c.
+// Reuse of a write set by another transaction, which saves four allocations. The transaction layer
+// calls it when a transaction ends. Implemented in writeset.c.
 #ifndef DBASPOT_STORAGE_WRITE_RECYCLE_H
 #define DBASPOT_STORAGE_WRITE_RECYCLE_H
 
