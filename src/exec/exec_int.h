@@ -109,7 +109,8 @@ typedef struct StageOps {
     /* For sources that can spare work for rows that the stage would drop; all may be NULL.
        `deciding`: the columns by which it now drops any, 0: none; without a state: by which it ever
        may. `admit`: those rows of a batch, where only these are filled, that it would keep.
-       `bound`: the last value of the first of them that it would keep. */
+       `bound`: the last value of the first of them that it would keep; without a state, false
+       and only the direction. */
     uint32_t (*deciding)(const Stage *stage, const void *state, const uint32_t **columns);
     uint32_t (*admit)(Worker *worker, const Stage *stage, void *state, const Batch *in,
                       uint32_t *rows);

@@ -4,7 +4,7 @@
 // machinery); key ranges, each morsel a table scan; and an index, whose entries give row keys that
 // are then fetched many at a time (index/index_scan.c). Filters are evaluated here, on the scan's
 // own batch (but see scan_late.c). The ranges of a large table are cut so that workers can share
-// them; their order is kept.
+// them; their order is kept, except below a sort with a limit.
 #include "exec/scan.h"
 
 #include "exec/builders.h"
@@ -296,6 +296,15 @@ done:
     return st;
 }
 
+static void reverse_ranges(Query *query, ScanSource *self)
+{
+    KeyRange *ranges = scope_new_array(query->scope, KeyRange, self->ranges_count);
+
+    for (uint32_t i = 0; i < self->ranges_count; i++)
+        ranges[i] = self->ranges[self->ranges_count - 1 - i];
+    self->ranges = ranges;
+}
+
 /* True if the next stage learns from a morsel what later ones can pass over. */
 static bool learns_bound(const Stage *to)
 {
@@ -320,6 +329,8 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
                         &self->ranges_count));
     if (self->to->key_prefix)
         TRY(align_ranges(query, self));
+    if (self->ranges_count > 1 && !source->reads_ahead && scan_wants_last_first(query, self))
+        reverse_ranges(query, self);
     *morsels = self->ranges_count;
 done:
     return st;

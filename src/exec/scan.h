@@ -43,6 +43,8 @@ Status scan_filter_new(Worker *worker, const Plan *plan, Filter **out);
 bool scan_split_columns(Query *query, ScanSource *self);
 extern const SourceOps scan_late_ops;
 void scan_make_zones(const Query *query, ScanSource *self);
+/* True if the rows that a sort with a limit above will keep are expected at the table's end. */
+bool scan_wants_last_first(const Query *query, const ScanSource *self);
 /* The zones, and what the next stage wants of this worker now, for a morsel; in `scope`. */
 const ScanZone *scan_zones_now(const Worker *worker, const ScanSource *self, Scope *scope,
                                uint32_t *count);

@@ -5,9 +5,13 @@
 // on the rest all the same. Built once a query; any worker reads them. Joins above add the span of
 // the keys that they look for, and a sort with a limit what it has learnt, morsel by morsel.
 #include "catalog/row_stamp.h"
+#include "catalog/statistics.h"
 #include "exec/fast_paths.h"
 #include "exec/join/join_filter.h"
 #include "exec/scan.h"
+
+/* Below this, the rows that sort first are not expected at one end of the table. */
+#define CORRELATION_MIN 0.3
 
 /* The value of a constant or a parameter of the column's type; false: something else. */
 static bool known_value(const Query *query, const Expr *expr, SqlType type, Datum *out)
@@ -77,14 +81,33 @@ static bool make_bound(const Worker *worker, const ScanSource *self, ScanZone *o
         columns[0] >= self->columns_count || !to->ops->bound(to, state, &bound))
         return false;
     uint32_t at = scan->column_at[columns[0]];
-    if (bound.keeps_null && !table_stored_column(scan->table, at)->not_null)
-        return false;
     *out = (ScanZone){.column_id = schema->columns[at].column_id,
                       .has_low = bound.descending,
                       .has_high = !bound.descending,
+                      .keeps_null = bound.keeps_null,
                       .low = bound.value,
                       .high = bound.value};
     return true;
+}
+
+/* Without statistics a column is taken to grow with the key, as times and serial numbers do. */
+bool scan_wants_last_first(const Query *query, const ScanSource *self)
+{
+    const Stage *to = self->to;
+    const ScanPlan *scan = &self->plan->scan;
+    const RowSchema *schema = relation_schema(&scan->table->relation);
+    const uint32_t *columns;
+    StageBound bound;
+
+    if (!query_has_fast_paths(query) || scan->descending || to->ops->bound == NULL ||
+        to->ops->deciding(to, NULL, &columns) == 0 || columns[0] >= self->columns_count)
+        return false;
+    (void)to->ops->bound(to, NULL, &bound);
+    const ColumnStatistics *statistics = statistics_column(
+        scan->table->statistics, schema->columns[scan->column_at[columns[0]]].column_id);
+    double correlation = statistics ? statistics->correlation : 1;
+
+    return (bound.descending ? correlation : -correlation) > CORRELATION_MIN;
 }
 
 /* Rows with keys outside of what the join has. */

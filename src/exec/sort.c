@@ -105,11 +105,11 @@ static uint32_t sort_deciding(const Stage *stage, const void *state, const uint3
 static bool sort_bound(const Stage *stage, const void *state, StageBound *out)
 {
     const SortStage *self = (const SortStage *)stage;
-    const Sorter *sorter = ((const SortState *)state)->sorter;
     const SortKey *key = &self->plan->sort.keys[0];
 
     *out = (StageBound){.descending = key->descending, .keeps_null = key->nulls_first};
-    return self->key_columns && sorter_bound(sorter, self->key_columns[0], &out->value);
+    return state && self->key_columns &&
+           sorter_bound(((const SortState *)state)->sorter, self->key_columns[0], &out->value);
 }
 
 #define SELECT_WITHIN(T)                                                            \

@@ -6,6 +6,7 @@
 """
 
 import contextlib
+import itertools
 import os
 import random
 import re
@@ -103,6 +104,15 @@ def check_scan(chance, client, model):
         expect(found == expected, f"{query}: {[pair for pair in zip(found, expected, strict=False) if pair[0] != pair[1]][:3]}")
 
 
+def check_first_rows(chance, client, model):
+    """A sort with a limit excludes row groups by the last row that it keeps."""
+    sign, nulls_first, limit = chance.choice((1, -1)), chance.random() < 0.5, chance.choice((1, 30, 700))
+    query = (f"SELECT id, day FROM item ORDER BY day {'ASC' if sign > 0 else 'DESC'}"
+             f" NULLS {'FIRST' if nulls_first else 'LAST'}, id LIMIT {limit}")
+    rows = sorted(model.values(), key=lambda row: ((row["day"] is None) != nulls_first, sign * (row["day"] or 0), row["id"]))
+    expect(client.rows(query) == as_text(rows[:limit], ("id", "day")), query)
+
+
 def follow_model(program, *flags):
     seed = int(os.environ.get("DBASPOT_SEED", "1"))
     chance, model = random.Random(seed), first_rows()
@@ -111,6 +121,7 @@ def follow_model(program, *flags):
             change(chance, client, model)
             for _ in range(3):
                 check_scan(chance, client, model)
+            check_first_rows(chance, client, model)
             if turn % 5 == 0:
                 own = dict(model)
                 client.rows("BEGIN")
@@ -179,6 +190,23 @@ def test_row_groups_are_skipped_unless_a_patch_has_wanted_values(program):
             await_patches(client, "SELECT sum(day), sum(n) FROM item")
             expect(client.rows(query) == [["1", "9"]], "an updated row is skipped with its row group")
             expect(("Rows from Files" in scanned(client, query)) == is_read, scanned(client, query))
+
+
+def test_a_sort_with_a_limit_reads_the_end_that_has_its_rows(program):
+    with items(program) as (client, _):
+        client.rows("SET dbaspot.query_threads = 1")
+        client.rows("CREATE TABLE falling AS SELECT id, -day AS day FROM item ORDER BY id; ANALYZE falling")
+        client.rows("VACUUM falling")
+        for table, order in itertools.product(("item", "falling"), ("ASC", "DESC")):
+            figures = scanned(client, f"SELECT id FROM {table} ORDER BY day {order} LIMIT 10")
+            expect(figures["Rows from Files"] <= ROWS // 4, f"{table} {order}: {figures}")
+
+
+def test_a_sort_with_a_limit_finds_a_patched_null(program):
+    with items(program) as (client, _):
+        client.rows("UPDATE item SET n = 9 WHERE id % 4 = 0; UPDATE item SET day = NULL WHERE id = 8")
+        await_patches(client, "SELECT sum(day), sum(n) FROM item")
+        expect(client.rows("SELECT id FROM item ORDER BY day DESC, id LIMIT 2") == [["8"], [str(2 * ROWS - 200)]], "no NULL")
 
 
 def test_a_cursor_keeps_its_patches_through_a_rollback(program):

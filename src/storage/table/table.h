@@ -66,11 +66,11 @@ static inline uint64_t relation_bit(RelationId relation)
 
 typedef struct TableScan TableScan;
 
-/* Only rows with low <= column <= high are wanted, and none where it is NULL: a scan may leave out
-   others. The bounds have the column's type. */
+/* Only rows with low <= column <= high are wanted, and with `keeps_null` those where it is NULL: a
+   scan may leave out others. The bounds have the column's type. */
 typedef struct ScanZone {
     uint32_t column_id;
-    bool has_low, has_high;
+    bool has_low, has_high, keeps_null;
     Datum low, high;
 } ScanZone;
 

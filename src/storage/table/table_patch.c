@@ -50,7 +50,9 @@ uint32_t patch_find(const Patch *patch, uint32_t row)
 
 static bool is_in_zone(const Datum *value, const ScanZone *zone)
 {
-    return !value->is_null && (!zone->has_low || datum_compare(value, &zone->low) >= 0) &&
+    if (value->is_null)
+        return zone->keeps_null;
+    return (!zone->has_low || datum_compare(value, &zone->low) >= 0) &&
            (!zone->has_high || datum_compare(value, &zone->high) <= 0);
 }
 

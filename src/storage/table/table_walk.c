@@ -109,6 +109,8 @@ static Status is_excluded(Ctx *ctx, RosFile *file, uint32_t group, const ScanZon
     if (column == UINT32_MAX)
         goto done;
     TRY(ros_file_stats(ctx, file, group, column, &stats));
+    if (zone->keeps_null && stats->nulls_count != 0)
+        goto done;
     if (!stats->has_bounds)
         *excluded = stats->nulls_count == file->groups[group].rows_count;
     else
