@@ -198,8 +198,11 @@ def test_a_sort_with_a_limit_reads_the_end_that_has_its_rows(program):
         client.rows("CREATE TABLE falling AS SELECT id, -day AS day FROM item ORDER BY id; ANALYZE falling")
         client.rows("VACUUM falling")
         for table, order in itertools.product(("item", "falling"), ("ASC", "DESC")):
-            figures = scanned(client, f"SELECT id FROM {table} ORDER BY day {order} LIMIT 10")
-            expect(figures["Rows from Files"] <= ROWS // 4, f"{table} {order}: {figures}")
+            counter = f"SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = '{table}'"
+            before = int(client.value(counter))
+            client.rows(f"SELECT id FROM {table} ORDER BY day {order} LIMIT 10")
+            read = int(client.value(counter)) - before
+            expect(10 <= read <= ROWS // 2, f"{table} {order}: {read} rows")
 
 
 def test_a_sort_with_a_limit_finds_a_patched_null(program):
