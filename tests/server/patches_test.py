@@ -193,7 +193,8 @@ def test_row_groups_are_skipped_unless_a_patch_has_wanted_values(program):
 
 
 def test_a_sort_with_a_limit_reads_the_end_that_has_its_rows(program):
-    with items(program) as (client, _):
+    with items(program) as (client, old):
+        old.rows("COMMIT")
         client.rows("SET dbaspot.query_threads = 1")
         client.rows("CREATE TABLE falling AS SELECT id, -day AS day FROM item ORDER BY id; ANALYZE falling")
         client.rows("VACUUM falling")
