@@ -30,6 +30,7 @@ CREATE TABLE line (ticket int, shop int);
 INSERT INTO line SELECT g % 2000, g % 7 FROM generate_series(1, {ROWS}) g;
 CREATE TABLE account (id int, mail text UNIQUE);
 INSERT INTO account SELECT id, t FROM big WHERE id < 999;
+CREATE TABLE ledger AS SELECT id, 0 AS balance FROM big;
 CREATE TABLE tiny (id int PRIMARY KEY);
 INSERT INTO tiny SELECT generate_series(1, 40);
 CREATE TABLE huge AS SELECT generate_series(1, {HUGE_ROWS}) * 2 AS k;
@@ -99,6 +100,9 @@ WITHIN = [
     for outer in ("EXISTS", "NOT EXISTS") for inner in ("EXISTS", "NOT EXISTS")
     for link in ("ticket = big.id AND shop < few.id", "ticket = few.id")
 ]
+# The last condition is expected to leave no row, since `balance` has one value.
+UNBALANCED = ("SELECT count(*) FROM ledger LEFT JOIN (SELECT id, sum(k) AS total FROM big GROUP BY id) s USING (id)"
+              " WHERE balance <> coalesce(total, 0) - 1")
 STARTS_MAX = 10
 
 
@@ -150,7 +154,7 @@ def main() -> bool:
         cases = [(text, rows_read(peer, text, "big"), SCANS_MAX * ROWS) for text in REPEATED]
         cases += [(text, rows_read(peer, text, table), most) for text, table, most in SPARED]
         cases += [(condition, pairs_tested(peer, condition), PAIRS_MAX) for condition in PAIRED]
-        cases += [(text, most_starts(peer, text), STARTS_MAX) for text in WITHIN]
+        cases += [(text, most_starts(peer, text), STARTS_MAX) for text in [*WITHIN, UNBALANCED]]
         cases.append(("stored rows beyond work_mem", rows_read_in_little_memory(peer), SCANS_MAX * ROWS))
         cases.append((NESTED_IN, rows_read(peer, NESTED_IN, "huge"), SCANS_MAX * HUGE_ROWS))
         cases.append(("an underestimated index join", index_lookups(peer), 500))

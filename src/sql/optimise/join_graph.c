@@ -8,6 +8,7 @@
 
 #include "sql/optimise/paced.h"
 
+#include <float.h>
 #include <math.h>
 
 #define SPILL_ROWS        10000.0
@@ -286,7 +287,8 @@ static double rows_after_operator(const BlockRel *rel, double left)
     return estimate_join_rows(rel->op, left, MAX(rel->rows, 1), share);
 }
 
-double graph_rows(const JoinGraph *g, RelMask set)
+/* May be far below one row. */
+static long double unrounded_rows(const JoinGraph *g, RelMask set)
 {
     const Block *b = g->b;
     RelMask plain = set & ~g->operators;
@@ -301,6 +303,13 @@ double graph_rows(const JoinGraph *g, RelMask set)
         if ((b->conds.data[i].mask & ~set) == 0)
             rows *= b->conds.data[i].share;
     }
+    return rows;
+}
+
+double graph_rows(const JoinGraph *g, RelMask set)
+{
+    long double rows = unrounded_rows(g, set);
+
     return (double)MIN(MAX(rows, 1), ROWS_MAX);
 }
 
@@ -380,14 +389,18 @@ static double pairs_met(const JoinGraph *g, const JoinNode *left, const JoinNode
                         double rows)
 {
     RelMask set = left->set | right->set;
+    double share = 1;
 
     for (uint32_t i = 0; i < g->b->conds.count; i++) {
         const BlockCond *cond = &g->b->conds.data[i];
         if ((cond->mask & ~set) == 0 && (cond->mask & ~left->set) && (cond->mask & ~right->set) &&
             predicate_compare(cond->expr) != COMPARE_EQ)
-            rows /= MAX(cond->share, SHARE_LEAST);
+            share *= MAX(cond->share, SHARE_LEAST);
     }
-    return rows;
+    /* An estimate that was rounded up to one row must not be multiplied. */
+    if (rows <= 1 && share < 1)
+        return (double)MAX(MIN(unrounded_rows(g, set), rows) / MAX(share, DBL_MIN), rows);
+    return rows / MAX(share, DBL_MIN);
 }
 
 /* A semijoin or antijoin that probes with its left side stops at a row's first match. Mirrored, it
