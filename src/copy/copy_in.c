@@ -368,8 +368,8 @@ static Status insert_pending(CopyIn *copy)
 
     if (copy->pending.rows_count)
         st = inserter_batch(copy->ctx, copy->inserter, &copy->pending);
-    if (st == STATUS_LOCK_WAIT || st == STATUS_RETRY) {
-        /* Locks stay (the wait's grant comes on top), the batch's rows go. */
+    if (st == STATUS_RETRY) {
+        /* The batch's rows go, and its locks stay. */
         txn_undo_writes(copy->txn, savepoint);
         return st;
     }

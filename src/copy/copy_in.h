@@ -47,7 +47,7 @@ Status copy_in_bind_defaults(CopyIn *copy, const BindEnv *names);
 bool copy_in_draws_singly(const CopyIn *copy, const Catalog *catalog);
 /* Makes the parser and the inserter. REQUIRES: `env` and `where` are set. */
 Status copy_in_start(CopyIn *copy, const BindEnv *names);
-/* Inserts all whole records that have come. May be called again after STATUS_LOCK_WAIT. */
+/* Inserts all whole records that have come. REQUIRES: locks are waited for in place. */
 Status copy_in_drain(CopyIn *copy);
 
 #endif

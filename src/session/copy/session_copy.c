@@ -126,10 +126,7 @@ static RunAnswer end_copy_in(Session *session, Run *run, Status status)
 {
     CopyIn *copy = run->copy_in;
 
-    if (status == STATUS_LOCK_WAIT && copy->inserter) {
-        run->phase = RUN_COPY;
-        return session_answer(session, status);
-    }
+    ASSERT(status != STATUS_LOCK_WAIT || !copy->inserter);
     if (run->copy_steps->phase == PHASE_BEGUN)
         status = lifecycle_end(run->copy_steps, status);
     if (status == STATUS_RETRY) /* before it has read any input */
@@ -147,9 +144,21 @@ static RunAnswer end_copy_in(Session *session, Run *run, Status status)
     return RUN_OK;
 }
 
-static Status finish_rows(Session *session, CopyIn *copy)
+/* Inserts the records that have come. It waits for locks in place, because neither a bulk load nor
+   the checks at the statement's end can be repeated. */
+static Status insert_rows(Session *session, CopyIn *copy, bool is_last)
 {
-    return inserter_finish(&session->ctx, copy->inserter);
+    Status st = OK;
+
+    session->nested.waiter.in_place++;
+    if (is_last)
+        copy_parser_finish(copy->parser);
+    TRY(copy_in_drain(copy));
+    if (is_last)
+        TRY(inserter_finish(&session->ctx, copy->inserter));
+done:
+    session->nested.waiter.in_place--;
+    return st;
 }
 
 static Status read_file(Session *session, CopyIn *copy, Str filename)
@@ -167,18 +176,7 @@ static Status read_file(Session *session, CopyIn *copy, Str filename)
         offset += got;
         if (got)
             copy_parser_feed(copy->parser, (Str){piece, got});
-        else
-            copy_parser_finish(copy->parser);
-        /* A file is read on a pool thread: a lock is waited for right here. */
-        for (st = copy_in_drain(copy); st == STATUS_LOCK_WAIT; st = copy_in_drain(copy)) {
-            error_clear(&session->ctx);
-            TRY(session_wait_for_lock(session, &session->ctx));
-        }
-        TRY(st);
-    }
-    for (st = finish_rows(session, copy); st == STATUS_LOCK_WAIT; st = finish_rows(session, copy)) {
-        error_clear(&session->ctx);
-        TRY(session_wait_for_lock(session, &session->ctx));
+        TRY(insert_rows(session, copy, got == 0));
     }
 done:
     if (file)
@@ -290,12 +288,9 @@ RunAnswer session_copy_continue(Session *session, Run *run)
         FAIL(&session->ctx, E_QUERY_CANCELED, "COPY from stdin failed: %.*s",
              (int)copy->fail_reason.len, copy->fail_reason.ptr);
     TRY(delegation_check_copied(session));
-    if (copy->client_done)
-        copy_parser_finish(copy->parser);
-    TRY(copy_in_drain(copy));
+    TRY(insert_rows(session, copy, copy->client_done));
     if (!copy->client_done)
         return RUN_COPY_IN;
-    TRY(finish_rows(session, copy));
 done:
     return end_copy_in(session, run, st);
 }
