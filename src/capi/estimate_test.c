@@ -95,6 +95,12 @@ static void estimates_are_near(void **state UNUSED)
         /* conditions that go together, and those that exclude each other */
         {"SELECT * FROM sale WHERE city = 7 AND street = 70", 5000},
         {"SELECT * FROM sale WHERE city + 1 = 8 AND street / 10 = 7", 5000},
+        /* the first ranks of each partition */
+        {"SELECT * FROM (SELECT row_number() OVER (PARTITION BY id) n FROM sale) s WHERE n = 1",
+         100000},
+        {"SELECT * FROM (SELECT rank() OVER (PARTITION BY city ORDER BY id) n FROM sale) s"
+         " WHERE n < 4",
+         60},
         /* a statistics object has counted the pairs */
         {"SELECT street, city FROM sale GROUP BY street, city", 20},
         /* the same value is common on both sides: 50000 * 500 */

@@ -328,6 +328,55 @@ static void estimate_source(Optimiser *o, Plan *plan)
         access_system_view(o, plan);
 }
 
+/* The rows that pass `rank <= k` or `rank = k` over this window; 0: it is another condition. */
+static double rows_of_first_ranks(Optimiser *o, const Plan *plan, const Expr *condition)
+{
+    const WindowPlan *window = &plan->window;
+    const PlanColumn *results = plan->columns + plan->columns_count - window->calls.count;
+    CompareOp op = predicate_compare(condition);
+    ExprList keys = {0};
+
+    if (op == COMPARE_NONE || !compare_bounds_above(op))
+        return 0;
+    const Expr *rank = condition->args[0], *bound = condition->args[1];
+    if (rank->kind != EXPR_COLUMN || bound->kind != EXPR_CONST || bound->constant.is_null ||
+        (bound->type.oid != OID_INT4 && bound->type.oid != OID_INT8))
+        return 0;
+    double last =
+        bound->type.oid == OID_INT4 ? bound->constant.int32 : (double)bound->constant.int64;
+    for (uint32_t i = 0; i < window->calls.count; i++) {
+        const Expr *call = window->calls.data[i];
+
+        if (results[i].id != rank->column.id || call->kind != EXPR_WINDOW ||
+            call->window->kind > WINDOW_DENSE_RANK)
+            continue;
+        for (uint32_t k = 0; k < window->partition_count; k++)
+            array_push(o->scope, &keys, window->keys[k].expr);
+        double each = op == COMPARE_EQ ? 1 : MAX(last - (op == COMPARE_LT), 1);
+        return MIN(estimate_groups(o, &keys, plan->rows_estimate) * each, plan->rows_estimate);
+    }
+    return 0;
+}
+
+static double filter_share(Optimiser *o, const Plan *plan)
+{
+    const Plan *child = plan->children[0];
+    ExprList others = {0};
+    double share = 1;
+
+    if (child->kind != PLAN_WINDOW)
+        return selectivity_of_list(o, &plan->filter.conditions);
+    for (uint32_t i = 0; i < plan->filter.conditions.count; i++) {
+        double rows = rows_of_first_ranks(o, child, plan->filter.conditions.data[i]);
+
+        if (rows > 0)
+            share = MIN(share, rows / MAX(child->rows_estimate, 1));
+        else
+            array_push(o->scope, &others, plan->filter.conditions.data[i]);
+    }
+    return share * selectivity_of_list(o, &others);
+}
+
 void estimate_node(Optimiser *o, Plan *plan)
 {
     const Plan *child = plan->children[0];
@@ -349,7 +398,7 @@ void estimate_node(Optimiser *o, Plan *plan)
             plan->cost += child->rows_estimate * COST_CONDITION * plan->filter.conditions.count;
         plan->cost +=
             child->rows_estimate * conditions_routines_cost(o, &plan->filter.conditions, NULL);
-        plan->rows_estimate *= selectivity_of_list(o, &plan->filter.conditions);
+        plan->rows_estimate *= filter_share(o, plan);
         plan->rows_estimate *= test_error(o, &plan->filter.conditions);
         plan->rows_estimate = MAX(plan->rows_estimate, 1);
         break;
