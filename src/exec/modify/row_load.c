@@ -4,7 +4,8 @@
 // straight into column files (storage/write/load.h), as long as their keys ascend through room that
 // the table has. From the first that do not ascend on they wait for the statement's end, and are
 // loaded in order then (load_sort.c). Everything else is as for rows: indexes, foreign keys. A
-// batch is given to the load last, so that one that must wait for a lock has left nothing there.
+// batch is given to the load last, so that one that is undone and repeated has left nothing there.
+// A few partitions at a time have loads of their own.
 #include "exec/modify/row_writer.h"
 
 #include "base/scratch.h"
@@ -18,9 +19,15 @@
 
 /* Hidden row ids that others then do not get; a file begins with each such block, which fills
    one file of the default size. */
-#define LOAD_IDS   (16 * 61440u)
+#define LOAD_IDS            (16 * 61440u)
 /* So often may sorted rows meet others that the table has; then all are written as rows. */
-#define BREAKS_MAX 16
+#define BREAKS_MAX          16
+/* Of a large statement, a partition takes so many as rows. Fewer do not deserve a file. */
+#define PARTITION_ROWS_MIN  4096
+/* A partition that has had none of the last so many rows is idle. */
+#define IDLE_ROWS           4096
+/* Each load of a transaction adds to the cost of its snapshots and of its other inserts. */
+#define STATEMENT_LOADS_MAX 256
 
 Status row_load_take_ids(RowWriter *writer, uint32_t rows, uint64_t *first)
 {
@@ -61,17 +68,24 @@ static Status open_load(RowWriter *writer, bool keyed)
     return OK;
 }
 
-Status row_load_begin(RowWriter *writer)
+static bool may_load(const RowWriter *writer)
 {
-    Worker *worker = writer->worker;
-    const ExecEnv *env = worker->query->env;
-    const Table *table = writer->table;
-    bool is_large =
-        writer->inserted >= LOAD_ROWS_MIN || (writer->load.feed && writer->load.feed->is_large);
+    const Query *query = writer->worker->query;
 
     /* Other parts of the statement may look at single rows of this one. */
-    if (!is_large || writer->load.tried || env->written || !query_has_fast_paths(worker->query))
-        return OK;
+    return !writer->load.tried && !query->env->written && query_has_fast_paths(query);
+}
+
+static bool is_large(const RowWriter *writer)
+{
+    return writer->inserted >= LOAD_ROWS_MIN || (writer->load.feed && writer->load.feed->is_large);
+}
+
+static Status begin_load(RowWriter *writer)
+{
+    Worker *worker = writer->worker;
+    const Table *table = writer->table;
+
     writer->load.tried = true;
     StorageTable *columns = scope_new(worker->scope, StorageTable);
     *columns = table_in_columns(worker->scope, table);
@@ -80,6 +94,11 @@ Status row_load_begin(RowWriter *writer)
         columns->compression = COMPRESSION_NONE;
     writer->load.table = columns;
     return open_load(writer, table->key_columns_count > 0);
+}
+
+Status row_load_begin(RowWriter *writer)
+{
+    return is_large(writer) && may_load(writer) ? begin_load(writer) : OK;
 }
 
 /* The keys as a column. A short one is made with two loads and two stores, since most are short. */
@@ -169,6 +188,7 @@ static Status find_place(RowWriter *writer, const Batch *batch, bool *loaded)
     *loaded = fit == LOAD_FITS;
     if (*loaded)
         goto done;
+    writer->load.first = writer->load.load;
     TRY(end_load(writer));
     if (fit == LOAD_UNSORTED && load_sort_is_possible(writer)) {
         writer->load.sort = load_sort_new(writer);
@@ -176,6 +196,22 @@ static Status find_place(RowWriter *writer, const Batch *batch, bool *loaded)
     }
 done:
     return st;
+}
+
+/* A batch's middle row stands for all in telling whether they lie among the loaded ones. */
+static Status add_batch(RowWriter *writer, const Batch *batch)
+{
+    RowLoad *self = &writer->load;
+    const Vector *keys = &batch->columns[batch->columns_count - 1];
+
+    if (self->sort == NULL) {
+        self->loaded_count += batch->rows_count;
+        return add_to_load(writer, batch);
+    }
+    if (table_load_spans(self->first,
+                         strview_str(&vector_at(keys, StrView, batch->rows_count / 2))))
+        self->among_count += batch->rows_count;
+    return load_sort_add(self->sort, batch);
 }
 
 Status row_load_insert(RowWriter *writer, const Batch *rows, bool *loaded)
@@ -187,6 +223,7 @@ Status row_load_insert(RowWriter *writer, const Batch *rows, bool *loaded)
     Batch batch = {rows->rows_count, columns + 1, vectors};
 
     *loaded = true;
+    writer->load.held.rows_count = 0; /* of a batch that was undone */
     if (rows->rows_count == 0)
         return OK;
     TRY(row_writer_encode_keys(writer, rows));
@@ -199,12 +236,77 @@ Status row_load_insert(RowWriter *writer, const Batch *rows, bool *loaded)
     TRY(row_writer_insert_entries(writer, rows));
     if (writer->referential)
         TRY(referential_added(writer->referential, rows, &writer->keys));
-    if (writer->load.sort)
-        TRY(load_sort_add(writer->load.sort, &batch));
+    if (writer->routed_by)
+        writer->load.held = batch;
     else
-        TRY(add_to_load(writer, &batch));
+        TRY(add_batch(writer, &batch));
 done:
     return st;
+}
+
+/* --- partitions ------------------------------------------------------------------------------ */
+
+/* A free place among the parent's loads; NULL: there is none. An idle partition gives up its place,
+ * as when the rows come in the order of time. */
+static Status find_free_load(RowWriter *parent, RowWriter ***out)
+{
+    *out = NULL;
+    for (uint32_t i = 0; i < PARTITION_LOADS_MAX; i++) {
+        RowWriter *other = parent->load.loading[i];
+
+        if (other && (other->load.sort || other->load.held.rows_count))
+            continue;
+        if (other && other->load.load && parent->inserted - other->load.last_at < IDLE_ROWS)
+            continue;
+        *out = &parent->load.loading[i];
+        if (other == NULL || other->load.load == NULL)
+            return OK;
+        Status st = end_load(other);
+
+        other->load = (RowLoad){0};
+        other->inserted = 0;
+        return st;
+    }
+    return OK;
+}
+
+Status row_load_end_batch(RowWriter *partition)
+{
+    Status st = OK;
+    RowWriter *parent = partition->routed_by, **place;
+    Batch held = partition->load.held;
+
+    partition->load.held.rows_count = 0;
+    partition->load.last_at = parent->inserted;
+    if (held.rows_count)
+        return add_batch(partition, &held);
+    if (partition->inserted < PARTITION_ROWS_MIN || !is_large(parent) || !may_load(partition) ||
+        parent->load.begun_count == STATEMENT_LOADS_MAX)
+        return OK;
+    TRY(find_free_load(parent, &place));
+    if (place == NULL)
+        goto done;
+    *place = partition;
+    parent->load.begun_count++;
+    TRY(begin_load(partition));
+done:
+    return st;
+}
+
+/* --- the end --------------------------------------------------------------------------------- */
+
+static Status sort_loaded(void *arg, const Batch *stored)
+{
+    RowWriter *writer = arg;
+    uint32_t columns = writer->table->columns_count;
+
+    /* The key takes the place of the stamp. */
+    stored->columns[columns] = stored->columns[stored->columns_count - 1];
+    Status st = ctx_check_cancel(writer->worker->ctx);
+
+    return st == OK ? load_sort_add(writer->load.sort,
+                                    &(Batch){stored->rows_count, columns + 1, stored->columns})
+                    : st;
 }
 
 /* What was sorted. Batches with other rows between theirs, and those with a key twice, are written
@@ -217,6 +319,10 @@ static Status load_sorted(RowWriter *writer)
     uint32_t breaks = 0;
     Batch batch;
 
+    /* Rows among the loaded ones must be written as rows, which costs more than sorting those too.
+       That is the case when the input is several sorted runs. */
+    if (self->among_count > self->loaded_count / 2)
+        TRY(table_load_take_back(ctx, self->first, sort_loaded, writer));
     for (;;) {
         LoadFit fit = LOAD_NO_ROOM;
         TRY(ctx_check_cancel(ctx));

@@ -10,8 +10,6 @@
 #include "sql/bind/partition/late.h"
 #include "txn/rows/row_lock.h"
 
-#include <stdlib.h>
-
 typedef struct LeafWriters {
     RowWriter *writers[MODIFY_MERGE];
     Conflict *conflict;
@@ -425,13 +423,6 @@ done:
     return st;
 }
 
-static int by_leaf(const void *a, const void *b)
-{
-    const Route *x = a, *y = b;
-
-    return x->to != y->to ? (int)x->to - (int)y->to : (int)x->row - (int)y->row;
-}
-
 /* After an INSERT into a leaf has failed. `order`: the root's numbers of the leaf's rows. */
 static void note_failed_row(RowWriter *root, uint32_t leaf, const uint32_t *order, uint32_t count)
 {
@@ -440,6 +431,46 @@ static void note_failed_row(RowWriter *root, uint32_t leaf, const uint32_t *orde
     uint32_t row = count == 1 ? 1 : writer ? writer->failed_row : 0;
 
     root->failed_row = row > 0 && row <= count ? order[row - 1] + 1 : 0;
+}
+
+/* A stable radix sort by the destination. Rows that come in that order need none. */
+static Route *sort_routes(Scope *scope, Route *routes, uint32_t count)
+{
+    uint32_t differing = 0;
+    bool is_sorted = true;
+
+    for (uint32_t i = 1; i < count; i++) {
+        differing |= routes[i - 1].to ^ routes[i].to;
+        is_sorted &= routes[i - 1].to <= routes[i].to;
+    }
+    for (uint32_t shift = 0; !is_sorted && differing; shift += 8, differing >>= 8) {
+        Route *sorted = scope_new_array(scope, Route, count);
+        uint32_t starts[257] = {0};
+
+        for (uint32_t i = 0; i < count; i++)
+            starts[(routes[i].to >> shift & 0xff) + 1]++;
+        for (uint32_t digit = 1; digit < 256; digit++)
+            starts[digit] += starts[digit - 1];
+        for (uint32_t i = 0; i < count; i++)
+            sorted[starts[routes[i].to >> shift & 0xff]++] = routes[i];
+        routes = sorted;
+    }
+    return routes;
+}
+
+/* REQUIRES: the routes are sorted, and their rows are inserted. */
+static Status end_loaded_batch(RowWriter *root, const Route *routes, uint32_t count)
+{
+    Status st = OK;
+
+    root->inserted += count;
+    for (uint32_t i = 0; i < count; i++) {
+        if (i == 0 || routes[i].to != routes[i - 1].to)
+            TRY(row_load_end_batch(
+                root->router->leaves.data[routes[i].to]->writers[MODIFY_INSERT]));
+    }
+done:
+    return st;
 }
 
 Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
@@ -461,8 +492,10 @@ Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
     TRY(check_root(root, rows));
     TRY(find_routes(root, &all, routes));
     /* Longer runs, where nothing can observe the order. */
-    if (plan->kind == MODIFY_INSERT && !applied->returning && !plan->routing->has_triggers)
-        qsort(routes, count, sizeof *routes, by_leaf);
+    bool is_sorted =
+        plan->kind == MODIFY_INSERT && !applied->returning && !plan->routing->has_triggers;
+    if (is_sorted)
+        routes = sort_routes(scope, routes, count);
     for (uint32_t first = 0, end = 0; first < count; first = end) {
         Route route = routes[first];
         do
@@ -476,6 +509,8 @@ Status row_route_apply(RowWriter *root, const Batch *rows, Applied *applied)
             note_failed_row(root, route.to, order + first, end - first);
         TRY(st);
     }
+    if (is_sorted && !plan->conflict)
+        TRY(end_loaded_batch(root, routes, count));
 done:
     return st;
 }
@@ -484,6 +519,12 @@ Status row_route_finish(RowWriter *root)
 {
     Status st = OK;
 
+    /* First, since one partition's foreign keys may refer to the rows of another. */
+    for (uint32_t i = 0; i < PARTITION_LOADS_MAX; i++) {
+        if (root->load.loading[i])
+            TRY(row_load_finish(root->load.loading[i]));
+        root->load.loading[i] = NULL;
+    }
     for (uint32_t i = 0; root->router && i < root->router->leaves.count; i++) {
         for (int kind = 0; root->router->leaves.data[i] && kind < MODIFY_MERGE; kind++) {
             if (root->router->leaves.data[i]->writers[kind])

@@ -212,7 +212,6 @@ Status row_writer_new(Worker *worker, const ModifyPlan *plan, RowWriter **out)
     /* Nested statements could not read the rows of an open bulk load. */
     writer->load.tried =
         plan->triggers ? plan->triggers->before_row != 0 : query_runs_routines(worker->query);
-    writer->load.tried |= plan->is_leaf; /* a load for each partition would take too much memory */
 
     *out = writer;
 done:
@@ -453,7 +452,8 @@ Status row_writer_insert(RowWriter *writer, const Batch *rows)
     if (writer->referential)
         TRY(referential_added(writer->referential, rows, &writer->keys));
     writer->inserted += rows->rows_count;
-    TRY(row_load_begin(writer));
+    if (!writer->plan || !writer->plan->is_leaf)
+        TRY(row_load_begin(writer));
 done:
     if (st == OK)
         count_rows(writer, USAGE_INSERTED, rows->rows_count);

@@ -28,6 +28,9 @@ typedef struct IndexWriter {
     StrBuf met_row; /* the key of the row that the last of them conflicted with */
 } IndexWriter;
 
+/* Each open load holds a row group in memory, so only a few partitions have one at a time. */
+#define PARTITION_LOADS_MAX 4
+
 /* Where an INSERT of many rows puts them: row_load.c. */
 typedef struct RowLoad {
     struct TableLoad *load; /* NULL: they are written as rows */
@@ -36,6 +39,15 @@ typedef struct RowLoad {
     const WriteFeed *feed;    /* may be NULL */
     bool tried;               /* there is no second one */
     uint64_t next_id, end_id; /* hidden row ids that are its own */
+    /* With `sort`: the load of the rows that ascended, and the sorted rows that lie among them. */
+    struct TableLoad *first;
+    uint64_t loaded_count, among_count;
+    /* Of a partition: its rows of the batch at hand, and the parent's `inserted` after its last. */
+    Batch held;
+    uint64_t last_at;
+    /* Of the parent: the partitions that have a load, and how many loads it has let begin. */
+    struct RowWriter *loading[PARTITION_LOADS_MAX];
+    uint32_t begun_count;
 } RowLoad;
 
 typedef struct RowWriter {
@@ -126,6 +138,9 @@ Status row_load_begin(RowWriter *writer);
 /* *loaded false: nothing has happened, they must be inserted as rows, and so must all that follow.
  */
 Status row_load_insert(RowWriter *writer, const Batch *rows, bool *loaded);
+/* When all partitions have taken their rows of a batch: loads those of this one. They wait until
+   then because another partition may have the batch undone and repeated. */
+Status row_load_end_batch(RowWriter *partition);
 Status row_load_finish(RowWriter *writer);
 /* True while rows go to row_load_insert. */
 static inline bool row_load_is_open(const RowWriter *writer)

@@ -326,6 +326,64 @@ done:
     return st;
 }
 
+bool table_load_spans(const TableLoad *load, Str key)
+{
+    return load->starts.count && str_compare(load->starts.data[0], key) <= 0 &&
+           str_compare(key, strbuf_str(&load->last_key)) <= 0;
+}
+
+static Status read_group(Ctx *ctx, RosFile *file, uint32_t group, LoadedRowsFn take, void *arg)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "loaded rows");
+    uint32_t places[BATCH_ROWS_MAX];
+    FileRows from = {.file = file, .group = group, .rows = places};
+    uint32_t rows_count = file->groups[group].rows_count, columns = file->schema.columns_count;
+
+    for (uint32_t first = 0; first < rows_count; first += from.count) {
+        Vector *vectors = scope_new_array(scope, Vector, columns + 1);
+
+        from.count = MIN(rows_count - first, (uint32_t)BATCH_ROWS_MAX);
+        for (uint32_t i = 0; i < from.count; i++)
+            places[i] = first + i;
+        for (uint32_t i = 0; i <= columns; i++) {
+            bool is_key = i == columns;
+            ChunkBuffer buffer;
+
+            chunk_buffer_init(&buffer, scope,
+                              is_key ? sql_type(OID_BYTEA) : file->schema.columns[i].type,
+                              from.count);
+            TRY(ros_rows_read(ctx, scope, &from, is_key ? ROS_KEY_COLUMN : i + 1, &buffer,
+                              &vectors[i]));
+        }
+        TRY(take(arg, &(Batch){from.count, columns + 1, vectors}));
+        scope_reset(scope);
+    }
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status table_load_take_back(Ctx *ctx, TableLoad *load, LoadedRowsFn take, void *arg)
+{
+    Status st = OK;
+
+    ASSERT(load->is_finished);
+    for (uint32_t i = 0; load->loaded && i < load->loaded->segments_count; i++) {
+        RosFile *file = load->loaded->segments[i].file;
+
+        for (uint32_t group = 0; file && group < file->groups_count; group++)
+            TRY(read_group(ctx, file, group, take, arg));
+    }
+    ros_table_unref(load->loaded);
+    load->loaded = NULL;
+    scope_reset(load->files);
+    load->writer = NULL;
+    load->is_unsynced = false;
+done:
+    return st;
+}
+
 /* --- for the transaction --------------------------------------------------------------------- */
 
 void snapshot_add_loads(Snapshot *snapshot)

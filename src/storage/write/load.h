@@ -45,6 +45,13 @@ Status table_load_add(Ctx *ctx, TableLoad *load, const Batch *rows);
  * them. */
 Status table_load_finish(Ctx *ctx, TableLoad *load);
 
+/* Whether the key lies between the first and the last one that were loaded. */
+bool table_load_spans(const TableLoad *load, Str key);
+/* Passes the rows of a finished load to `take`, in the form of table_load_add, and leaves the load
+   empty. REQUIRES: no snapshot that sees the load is in use, and none of its rows was changed. */
+typedef Status (*LoadedRowsFn)(void *arg, const Batch *rows);
+Status table_load_take_back(Ctx *ctx, TableLoad *load, LoadedRowsFn take, void *arg);
+
 /* For snapshots of the transaction: they see its loads so far, until _drop. */
 void snapshot_add_loads(Snapshot *snapshot);
 void snapshot_drop_loads(Snapshot *snapshot);

@@ -21,6 +21,7 @@ TABLES = {
     "changed": (90000, ["vacuum changed", "update changed set few = few + 1, gappy = null where id % 37 = 0",
                         "delete from changed where id % 101 < 3"]),
     "fresh": (5000, []),
+    "parted": (60000, []),
 }
 SCATTERED = "(i * 2654435761 % 4294967296)"
 # By column: its type, and its value in row i.
@@ -47,8 +48,12 @@ NUMBERS = [*INTEGERS, "price"]
 def schema():
     for table, (rows, changes) in TABLES.items():
         declarations = ", ".join(f'"{name}" {kind}' + ' collate "C"' * (name in TEXTS) for name, (kind, _) in COLUMNS.items())
-        yield f"create table {table} ({declarations}, primary key (head, id))"
-        yield f"insert into {table} select {', '.join(value for _, value in COLUMNS.values())} from generate_series(1::int8, {rows}) i"
+        yield f"create table {table} ({declarations}, primary key (head, id))" + " partition by range (head)" * (table == "parted")
+        if table == "parted":
+            yield "create table parted_low partition of parted for values from (0) to (20000)"
+            yield "create table parted_high partition of parted default"
+        yield (f"insert into {table} select {', '.join(value for _, value in COLUMNS.values())} from generate_series(1::int8, {rows}) i"
+               + " order by i % 3, i" * (table != "filed"))  # three runs in the order of the key
         yield from changes
         yield from (f"create index on {table} ({key})" for key in ("id desc", "sparse", "runs, word"))
     yield "analyze"
