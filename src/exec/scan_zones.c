@@ -116,12 +116,12 @@ static bool make_span(const ScanSource *self, const JoinFilter *filter, ScanZone
     const ScanPlan *scan = &self->plan->scan;
     const RowSchema *schema = relation_schema(&scan->table->relation);
 
+    *out = (ScanZone){.has_low = true, .has_high = true};
     if (filter->scan != self->plan ||
         !join_filter_span(filter, self->plan->columns[filter->slots[0]].type, &out->low,
                           &out->high))
         return false;
     out->column_id = schema->columns[scan->column_at[filter->slots[0]]].column_id;
-    out->has_low = out->has_high = true;
     return true;
 }
 
