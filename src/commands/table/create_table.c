@@ -662,7 +662,10 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     if (ast->inherits.count)
         mark_own_not_nulls(&t);
     ddl_set_persistence(d, ast->persistence, &t.draft.table.object);
-    TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
+    if (ast->partition_of)
+        TRY(sharding_partition_options(d, ast, &t.draft));
+    else
+        TRY(ddl_options_text(d, &ast->options, &t.draft, &t.draft.table.options));
     TRY(add_checks(&t, inherited_checks));
     for (uint32_t i = 0; i < t.draft.checks.count; i++)
         t.draft.checks.data[i].not_valid = t.draft.checks.data[i].not_enforced; /* no rows */

@@ -17,6 +17,7 @@
 #include "commands/table/index_order.h"
 #include "sql/ident.h"
 #include "sql/parse/parse.h"
+#include "storage/format.h"
 #include "txn/remote.h"
 
 /* A larger table is sharded in the background (shard/balance/convert.c). */
@@ -173,6 +174,70 @@ done:
     return st;
 }
 
+/* The parent's shard key, by the ids that the partition has for the same columns. */
+static Str inherited_key(Ddl *d, const Table *parent, const TableDraft *draft)
+{
+    ShardColumns key = table_shard_columns(parent);
+    const char *ids = "";
+
+    for (uint32_t i = 0; i < key.count; i++) {
+        uint32_t at = ddl_column_at(draft->columns.data, draft->columns.count,
+                                    parent->columns[key.at[i]].name);
+
+        ASSERT(at != UINT32_MAX);
+        ids = scope_printf(d->scope, "%s%s%u", ids, i ? " " : "", draft->columns.data[at].id);
+    }
+    return str_from(ids);
+}
+
+static void add_option(Ddl *d, Str *options, const char *name, Str value)
+{
+    *options = str_from(scope_printf(d->scope, "%.*s%s%s=%.*s", STR_ARGS(*options),
+                                     options->len ? "," : "", name, STR_ARGS(value)));
+}
+
+static void add_number(Ddl *d, Str *options, const char *name, uint32_t value)
+{
+    add_option(d, options, name, str_from(scope_printf(d->scope, "%u", value)));
+}
+
+Status sharding_partition_options(Ddl *d, const AstCreateTable *ast, TableDraft *draft)
+{
+    Status st = OK;
+    const Object *object = ddl_find(d, &((const AstTableRef *)ast->inherits.items[0])->name);
+    const Table *parent = object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
+    TableLayout inherited = table_layout(parent ? parent->options : STR(""));
+    Str key = inherited.shard_key.len ? inherited_key(d, parent, draft) : STR("");
+    Str *options = &draft->table.options;
+
+    if (key.len) /* colocate_with compares it with the other table's */
+        add_option(d, options, "shard_key", key);
+    TRY(ddl_options_text(d, &ast->options, draft, options));
+    TableLayout own = table_layout(*options);
+    if (own.is_reference)
+        return OK;
+    if (inherited.is_reference && !own.is_sharded && !ast_option_find(&ast->options, "reference"))
+        add_option(d, options, "reference", STR("true"));
+    if (key.len && !own.shard_key.len)
+        add_option(d, options, "shard_key", key);
+    if (ast_option_find(&ast->options, "colocate_with"))
+        return OK;
+    if (inherited.shards && !own.shards)
+        add_number(d, options, "shards", inherited.shards);
+    if (inherited.replicas && !own.replicas)
+        add_number(d, options, "replicas", inherited.replicas);
+    if (inherited.regions.len && !own.regions.len)
+        add_option(d, options, "regions", inherited.regions);
+done:
+    return st;
+}
+
+static bool is_partitioned(Ddl *d, const TableDraft *draft)
+{
+    return draft->is_partitioned ||
+           catalog_partition_key(d->catalog, d->scope, draft->table.object.oid) != NULL;
+}
+
 /* A new table is not linked to its parents yet. */
 static bool will_be_published(Ddl *d, const Table *table)
 {
@@ -201,7 +266,8 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     bool wants_shards = placement == PLACEMENT_NONE
                             ? d->env->shards_new_tables && !layout.is_incremental
                             : placement == PLACEMENT_AUTO;
-    bool shards = layout.is_sharded || relation_is_sharded(table->relation_id) ||
+    bool shards = (layout.is_sharded && !is_partitioned(d, draft)) ||
+                  relation_is_sharded(table->relation_id) ||
                   (is_new && wants_shards && !will_be_published(d, table));
     uint32_t id;
 
@@ -227,7 +293,7 @@ Status sharding_cache_serials(Ddl *d, const Table *table)
 {
     Status st = OK;
 
-    if (!relation_is_sharded(table->relation_id) || !table_layout(table->options).is_sharded ||
+    if (!txn_can_shard(d->txn) || !table_layout(table->options).is_sharded ||
         table_placement(d->catalog, table) == PLACEMENT_AUTO)
         return OK;
     for (uint32_t i = 0; i < table->columns_count; i++) {
@@ -257,6 +323,8 @@ bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
     bool is_sharded = after.is_sharded || (was_sharded && stays_sharded);
     uint64_t rows, bytes;
 
+    if (!was_sharded && is_partitioned(d, draft))
+        return false;
     storage_relation_size(d->env->storage, from->relation_id, &rows, &bytes);
     if (!was_sharded && rows > REWRITTEN_ROWS_MAX && table_keys_suit_shards(&draft->table))
         return false;
@@ -297,20 +365,22 @@ static Status check_shard_key(Ddl *d, const Table *table)
     return OK;
 }
 
-/* A partitioned table stores no rows. `object` is a table, or one's partition key. */
-static Status check_not_partitioned(Ddl *d, const Object *object)
+/* A node of release 0.2.0 would not pass the options on to new partitions. `object` is a table, or
+   one's partition key. */
+static Status check_partitioned(Ddl *d, const Object *object)
 {
     bool is_key = object->kind == OBJECT_PARTITION_KEY;
     const Object *table =
         is_key ? catalog_by_oid(d->catalog, ((const ClassObject *)object)->parent) : object;
 
-    if (!table || table->kind != OBJECT_TABLE ||
+    if (!table || table->kind != OBJECT_TABLE || storage_has_current_format(d->env->storage) ||
         !table_layout(((const Table *)table)->options).is_sharded ||
         !(is_key || catalog_partition_key(d->catalog, d->scope, table->oid)))
         return OK;
-    error_raise(d->ctx, E_WRONG_OBJECT_TYPE, "a partitioned table cannot have sharding options");
-    error_hint(d->ctx, "Set them on its partitions.");
-    return E_WRONG_OBJECT_TYPE;
+    error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "a partitioned table cannot have sharding options during an upgrade");
+    error_hint(d->ctx, "Finalize the upgrade, or set them on its partitions.");
+    return E_NOT_IN_PREREQUISITE_STATE;
 }
 
 Status sharding_place(Ddl *d, const Object *object)
@@ -319,7 +389,7 @@ Status sharding_place(Ddl *d, const Object *object)
     const Table *table = (const Table *)object;
     const Index *index = (const Index *)object;
 
-    TRY(check_not_partitioned(d, object));
+    TRY(check_partitioned(d, object));
     TRY(ddl_check_nondeterministic(d, object));
     if (object->kind == OBJECT_INDEX && relation_is_sharded(index->relation_id) &&
         !index->clustered)

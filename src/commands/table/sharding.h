@@ -11,6 +11,9 @@
 Status sharding_stored_value(Ddl *d, const TableDraft *draft, const AstOption *option, Str *value);
 /* Adds to `options` the shards, replicas and regions of the table `name`. */
 Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *options);
+/* Sets a new partition's options: the statement's, and those sharding options of its parent that
+   the statement does not override. */
+Status sharding_partition_options(Ddl *d, const AstCreateTable *ast, TableDraft *draft);
 
 /* Before a draft with a new relation is sealed: whether it is sharded, and its clustering key. */
 void sharding_choose(Ddl *d, TableDraft *draft);

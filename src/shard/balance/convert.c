@@ -6,6 +6,7 @@
 // themselves do not change.
 #include "bucket/share.h"
 #include "catalog/iceberg/option.h"
+#include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
@@ -198,6 +199,16 @@ static bool is_published(const Choice *choice, const Table *table)
            iceberg_reads_rows(choice->catalog, table, bucket_group(bucket));
 }
 
+/* Such a table has no rows. It keeps sharding options only for its new partitions. */
+static bool is_partitioned(const Catalog *catalog, const Table *table)
+{
+    Scope *scope = scope_open(NULL, "partition key");
+    bool has_key = catalog_partition_key(catalog, scope, table->object.oid) != NULL;
+
+    scope_close(scope);
+    return has_key;
+}
+
 static bool is_content(void *arg, const Object *object)
 {
     Choice *choice = arg;
@@ -213,7 +224,8 @@ static bool is_content(void *arg, const Object *object)
     if (choice->bytes_max)
         storage_relation_size(choice->coordinator->node->storage, table->relation_id, &rows,
                               &bytes);
-    bool is_asked = layout.is_sharded || placement != PLACEMENT_NONE;
+    bool is_asked = placement != PLACEMENT_NONE ||
+                    (layout.is_sharded && !is_partitioned(choice->catalog, table));
     if (!is_asked && bytes <= choice->bytes_max)
         return true;
     if (layout.is_incremental || is_published(choice, table)) {
