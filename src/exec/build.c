@@ -83,17 +83,22 @@ static Status build_guarded_scan(Query *query, const Plan *plan, Stage *to)
     return st == OK && holds ? build_scan(query, plan, to) : st;
 }
 
+Status guard_test(Query *query, const Plan *plan, bool *holds)
+{
+    const Expr *guard = NULL;
+
+    if (plan->kind == PLAN_SCAN)
+        guard = plan->scan.guard;
+    else if (plan->kind == PLAN_SETOP)
+        guard = plan->setop.guard;
+    return test_guard(query, guard, holds);
+}
+
 Status build_unless_pruned(Query *query, const Plan *plan, Stage *to)
 {
-    const Plan *source = plan_guarded(plan);
-    const Expr *guard = NULL;
     bool holds;
+    Status st = guard_test(query, plan_guarded(plan), &holds);
 
-    if (source->kind == PLAN_SCAN)
-        guard = source->scan.guard;
-    else if (source->kind == PLAN_SETOP)
-        guard = source->setop.guard;
-    Status st = test_guard(query, guard, &holds);
     return st == OK && holds ? build_plan(query, plan, to) : st;
 }
 

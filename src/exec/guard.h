@@ -7,6 +7,8 @@
 
 #include "exec/exec_int.h"
 
+/* *holds is false if the node is a scan or a union whose guard rules it out. */
+Status guard_test(Query *query, const Plan *plan, bool *holds);
 /* Builds nothing if the parameters or outer rows rule out the partitions that the plan reads. */
 Status build_unless_pruned(Query *query, const Plan *plan, Stage *to);
 

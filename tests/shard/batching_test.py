@@ -6,8 +6,6 @@ A call for each row gives the same results, so no comparison notices it. docs/sh
 
     tests/shard/batching_test.py PROGRAM"""
 
-import re
-
 from sharded import BACKGROUND, STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
 ROWS = 3000
@@ -123,10 +121,6 @@ REFUSED = {  # by a row in the middle of a batch
 }
 
 
-def count_calls(cluster):
-    return sum(int(re.search(r"^dbaspot_shard_row_calls_total (\d+)$", node.get("/metrics")[1], re.M)[1]) for node in cluster.nodes)
-
-
 def outcome(client, text, sqlstate):
     """The rows and the command tags. The changes are rolled back."""
     answer = client.run(f"BEGIN; {text}")
@@ -146,9 +140,9 @@ def compare_and_count(cluster):
             wanted = outcome(whole, text, sqlstate)
             for way, settings in WAYS.items():
                 sharded.rows(settings)
-                before = count_calls(cluster)
+                before = cluster.row_calls()
                 expect_equal(outcome(sharded, text, sqlstate), wanted)
-                calls[f"{name}, {way}"] = count_calls(cluster) - before
+                calls[f"{name}, {way}"] = cluster.row_calls() - before
     return calls
 
 

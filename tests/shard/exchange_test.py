@@ -7,11 +7,10 @@
 import contextlib
 import functools
 import itertools
-import json
 import os
 import pathlib
 
-from sharded import ShardedServer, expect, expect_equal, wait_for, wire
+from sharded import ShardedServer, exchanges, expect, expect_equal, wait_for, wire
 
 # Equal values are spelled differently in `n` and `f`, and every column but the key has NULLs.
 TABLES = """
@@ -54,12 +53,6 @@ def load(server):
 def connect(server, settings=""):
     load(server)
     return wire.Client(server, options=f"-c dbaspot.fragment_rows=10 {settings}")
-
-
-def exchanges(client, text):
-    def walk(node):
-        return [node] * ("Bytes Sent" in node) + [found for child in node.get("Plans", ()) for found in walk(child)]
-    return walk(json.loads(client.value(f"EXPLAIN (ANALYZE, FORMAT JSON) {text}"))[0]["Plan"])
 
 
 def temporary_files(server):

@@ -3,7 +3,9 @@
 
 import concurrent.futures
 import contextlib
+import json
 import pathlib
+import re
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
@@ -62,6 +64,10 @@ class ShardedCluster(Cluster):
         wait_for(look, f"a leader in {sets}")
         return found[0]
 
+    def row_calls(self):
+        """The round trips for rows so far. All nodes must serve HTTP."""
+        return sum(int(re.search(r"^dbaspot_shard_row_calls_total (\d+)$", node.get("/metrics")[1], re.M)[1]) for node in self.nodes)
+
     def restart(self, node):
         node.kill()
         node.start().ready()
@@ -103,6 +109,30 @@ class ShardedServer:
 
     def __exit__(self, *failure):
         self.cluster.__exit__(*failure)
+
+
+class MeteredServer:
+    """Three nodes that serve metrics, in place of a wire.Server. Its clients reach the leader."""
+
+    def __init__(self, program):
+        self.cluster = ShardedCluster(program, 0, STEADY).__enter__()
+        for _ in range(3):
+            self.cluster.add(http=True)
+        self.cluster.settle()
+        node = self.cluster.leader()
+        self.address, self.url, self.process, self.text = node.address, node.url, node.process, node.text
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *failure):
+        self.cluster.__exit__(*failure)
+
+
+def exchanges(client, text):
+    def walk(node):
+        return [node] * ("Bytes Sent" in node) + [found for child in node.get("Plans", ()) for found in walk(child)]
+    return walk(json.loads(client.value(f"EXPLAIN (ANALYZE, FORMAT JSON) {text}"))[0]["Plan"])
 
 
 def expect_equal(actual, wanted):

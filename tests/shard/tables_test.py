@@ -28,8 +28,6 @@ def test_options_are_checked_and_shown(server):
                                   ("colocate_with = 'plain'", "42P16"), ("reference, shards = 2", "42P16"),
                                   ("regions = 'nowhere'", "22023")):
             expect_error(client, f"CREATE TABLE bad (k int PRIMARY KEY, j point) WITH ({options})", sqlstate)
-        expect_error(client, "CREATE TABLE bad (k int) PARTITION BY LIST (k) WITH (shards = 2)", "42809")
-        expect_error(client, "CREATE TABLE bad (k int) PARTITION BY LIST (k); ALTER TABLE bad SET (shards = 2)", "42809")
         expect_error(client, "CREATE TEMP TABLE bad (k int) WITH (shards = 2)", "0A000")
         expect_error(client, "ALTER TABLE b DROP COLUMN t", "42P16")
         expect_error(client, "ALTER TABLE a ADD PRIMARY KEY (k)", "42P16")

@@ -10,7 +10,7 @@
 #include "exec/exec_int.h"
 #include "exec/fragment/fragment.h"
 
-#define FRAGMENT_FORMAT 5u
+#define FRAGMENT_FORMAT 6u
 
 typedef enum FragmentOutput {
     OUTPUT_BATCH = 1,
@@ -76,6 +76,12 @@ void input_rows_init(Scope *scope, InputForm form, uint32_t lists_count, InputRo
 Status input_build(Query *query, const Plan *input, const FragmentShards *shards, InputRows *out);
 /* The source of an input on a data node. */
 Status input_build_received(Query *query, const Plan *input, Stage *to);
+
+/* partitions.c. The fragment without the partitions that their guards rule out. *out is NULL if it
+   is left with nothing to read. */
+Status fragment_prune(Query *query, Plan *plan, Plan **out);
+/* The fragment for the coordinator to run, with a gather above each large partition. */
+Plan *fragment_gather_partitions(Scope *scope, Plan *plan);
 
 /* filters.c: bitmaps of the keys of the coordinator's finished hash joins. */
 void filters_encode(const Query *query, const FragmentParts *parts, StrBuf *out);

@@ -4,7 +4,7 @@
 // inputs, starts it in every set, and reads each set's output as a morsel. It runs the fragment
 // itself, on fetched rows, if its tables are not colocated at the snapshot, if it reads far less
 // than the transaction has written to them, if an input is too large, or if a constant fails that
-// might never be needed.
+// might never be needed. Partitions that are not colocated get a gather each.
 //
 // An input from other shards is a gather too, which runs first and to its end. It leaves its rows
 // in outboxes on the data nodes, so only their addresses pass through the coordinator.
@@ -21,10 +21,13 @@
 #define COPIES_OF_FETCH 10
 /* The rows that a scan below a LIMIT is taken to read at most. */
 #define LIMITED_ROWS    100.0
+/* Of each partition, in a fragment that only saves round trips. */
+#define FEW_ROWS        10.0
 
 typedef struct Gather {
     Source source;
     const Plan *plan;
+    Plan *fragment; /* its child without pruned partitions; NULL: it reads nothing */
     Stage *to;
     const FragmentOps *ops;
     ExecCounter *counter; /* NULL: not counted */
@@ -151,7 +154,7 @@ static Status encode_common(Query *query, Gather *self)
     bytes_put_u8(&self->common, env->gpu);
     bytes_put_u8(&self->common, env->gpu_hash);
     bytes_put_u32(&self->common, self->plan->exchange.keys.count ? 1 : self->shards.count);
-    Status st = fragment_encode_plan(query->caller, self->plan->children[0], &self->common);
+    Status st = fragment_encode_plan(query->caller, self->fragment, &self->common);
     filters_encode(query, &self->parts, &self->common);
     return st == OK ? routes_encode(query->caller, &self->routes, &self->common) : st;
 }
@@ -198,7 +201,35 @@ static double rows_to_fetch(const Gather *self, const Plan *plan, bool may_end_e
 static bool copies_too_much(const Gather *self)
 {
     return (double)self->shards.writes_count >
-           COPIES_OF_FETCH * rows_to_fetch(self, self->plan->children[0], self->may_end_early);
+           COPIES_OF_FETCH * rows_to_fetch(self, self->fragment, self->may_end_early);
+}
+
+/* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
+static bool widens_reads(const Query *query, const Gather *self)
+{
+    if (!query->env->snapshot->observer)
+        return false;
+    return self->plan->exchange.keys.count ||
+           (self->parts.scans.count > 1 &&
+            rows_to_fetch(self, self->fragment, false) < FEW_ROWS * self->parts.scans.count &&
+            self->parts.inputs.count == 0);
+}
+
+static Status locate(Query *query, Gather *self)
+{
+    Status st = OK;
+    FragmentParts *parts = &self->parts;
+
+    TRY(fragment_prune(query, self->plan->children[0], &self->fragment));
+    if (!self->fragment)
+        return OK;
+    fragment_find_parts(query->scope, self->fragment, parts);
+    if (parts->scans.count == 0)
+        array_push(query->scope, &parts->relations, self->plan->exchange.table->relation_id);
+    TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
+                          parts->relations.count, &self->shards));
+done:
+    return st;
 }
 
 static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at, bool *is_done);
@@ -210,8 +241,7 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
     const FragmentParts *parts = &self->parts;
     bool is_near = false;
 
-    TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
-                          parts->relations.count, &self->shards));
+    TRY(locate(query, self));
     if (self->shards.count == 0 || (self->plan->exchange.is_whole && self->shards.count > 1))
         goto done;
     if (parts->scans.count == 0)
@@ -222,8 +252,7 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
     if (st == OK && self->end_shard == self->first_shard + 1)
         TRY(self->ops->steer(query->ctx, query->env->snapshot, self->shards.sets[self->first_shard],
                              &is_near));
-    /* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
-    if (is_near || (query->env->snapshot->observer && self->plan->exchange.keys.count))
+    if (is_near || widens_reads(query, self))
         goto done;
     if (st == OK)
         st = encode_common(query, self);
@@ -322,9 +351,6 @@ static Gather *gather_new(Query *query, const Plan *plan, ExecCounter *counter)
                      .plan = plan,
                      .ops = query->env->snapshot->remote->ops->fragments,
                      .counter = counter};
-    fragment_find_parts(query->scope, plan->children[0], &self->parts);
-    if (self->parts.scans.count == 0)
-        array_push(query->scope, &self->parts.relations, plan->exchange.table->relation_id);
     return self;
 }
 
@@ -426,6 +452,8 @@ static Status gather_run(Query *query, void *arg)
     if (is_remote) {
         TRY(start(query, scope, self));
         pipeline_add(query, &self->source, self->to);
+    } else if (self->fragment && self->shards.count == 0) {
+        TRY(build_plan(query, fragment_gather_partitions(query->scope, self->fragment), self->to));
     } else {
         TRY(build_plan(query, self->plan->children[0], self->to));
     }

@@ -285,6 +285,7 @@ static void code_scan(Coder *c, ScanPlan *scan, uint32_t columns_count)
     code_list(c, &scan->filters);
     scan->index_only = code_flag(c, scan->index_only);
     code_bounds(c, &scan->bounds);
+    code_optional(c, &scan->guard);
     if (code_flag(c, scan_nearest(scan) != NULL))
         code_nearest(c, scan);
     /* A search for candidates is left out: the filters alone give the same rows. */
@@ -330,6 +331,16 @@ static void code_sort(Coder *c, Plan *plan)
     code_optional(c, &plan->sort.offset);
 }
 
+static void code_limit(Coder *c, Plan *plan)
+{
+    code_optional(c, &plan->limit.limit);
+    code_optional(c, &plan->limit.offset);
+    plan->limit.with_ties = code_flag(c, plan->limit.with_ties);
+    plan->limit.counts_groups = code_flag(c, plan->limit.counts_groups);
+    if (plan->limit.with_ties)
+        code_keys(c, &plan->limit.keys, &plan->limit.keys_count);
+}
+
 static void code_window(Coder *c, WindowPlan *window)
 {
     code_keys(c, &window->keys, &window->keys_count);
@@ -358,14 +369,12 @@ static int code_node(Coder *c, Plan *plan)
     case PLAN_SCAN: code_scan(c, &plan->scan, plan->columns_count); return 0;
     case PLAN_EXCHANGE: CODE(c, plan->exchange.kind); return 0;
     case PLAN_JOIN: code_join(c, &plan->join); return 2;
+    case PLAN_SETOP: plan->setop.op = SETOP_UNION_ALL; return 2; /* of partitions */
     case PLAN_FILTER: code_list(c, &plan->filter.conditions); break;
     case PLAN_PROJECT: code_list(c, &plan->project.exprs); break;
     case PLAN_SORT: code_sort(c, plan); break;
     case PLAN_WINDOW: code_window(c, &plan->window); break;
-    case PLAN_LIMIT:
-        code_optional(c, &plan->limit.limit);
-        code_optional(c, &plan->limit.offset);
-        break;
+    case PLAN_LIMIT: code_limit(c, plan); break;
     case PLAN_AGGREGATE:
         code_list(c, &plan->aggregate.groups);
         code_list(c, &plan->aggregate.aggs);

@@ -9,6 +9,7 @@
 #include "exec/scan.h"
 #include "os/clock.h"
 #include "sql/plan/counters.h"
+#include "sql/plan/shard_limit.h"
 
 #define PLAN_NODES_MAX 1000000u
 
@@ -98,7 +99,8 @@ static Plan *union_of(const Run *run, const Plan *plan, uint32_t first, uint32_t
 
 static bool runs_once(const Plan *plan)
 {
-    if (!plan || (plan->kind == PLAN_JOIN && plan->join.method == JOIN_INDEX))
+    if (!plan || (plan->kind == PLAN_JOIN && plan->join.method == JOIN_INDEX) ||
+        plan_limits_each_shard(plan))
         return false;
     return (plan->kind == PLAN_EXCHANGE && plan->exchange.kind == EXCHANGE_BROADCAST) ||
            (plan->kind == PLAN_AGGREGATE && plan->aggregate.is_partial) ||

@@ -109,8 +109,8 @@ Spread distribute_scan(Optimiser *o, Plan *scan)
     const ScanPlan *plan = &scan->scan;
 
     if (!relation_is_sharded(plan->table->relation_id) || plan->is_ordered ||
-        (plan->terms && !scan_nearest(plan)) || plan->guard || has_local_bounds(plan) ||
-        plan->method > SCAN_INDEX ||
+        (plan->terms && !scan_nearest(plan)) || has_local_bounds(plan) ||
+        (plan->guard && !expr_is_invariant(plan->guard)) || plan->method > SCAN_INDEX ||
         (plan->method == SCAN_INDEX && !table_index_is_local(plan->table, plan->index)) ||
         !distribute_can_ship(scan))
         return (Spread){0};
@@ -275,9 +275,14 @@ static bool distribute_subquery(void *arg, Expr *expr)
     return true;
 }
 
-static void distribute_subqueries(void *arg, Expr **expr)
+static void find_subqueries(void *arg, Expr **expr)
 {
     expr_walk(*expr, distribute_subquery, arg);
+}
+
+void distribute_subqueries(Optimiser *o, Plan *plan)
+{
+    plan_each_expr(plan, find_subqueries, o);
 }
 
 /* The LIMIT that tells whether a trial has enough rows stays with the node that asks. */
@@ -308,9 +313,12 @@ Spread distribute_plan(Optimiser *o, Plan **slot)
     if (is_large_scan(o, *slot))
         lift_filters(o, slot);
     Plan *plan = *slot;
-    plan_each_expr(plan, distribute_subqueries, o);
+    distribute_subqueries(o, plan);
     if (is_large_scan(o, plan))
         return distribute_scan(o, plan);
+    Spread partitions = distribute_partitions(o, plan);
+    if (partitions.table)
+        return partitions;
     if (plan->kind == PLAN_JOIN && !plan->join.dependent)
         return distribute_join(o, plan);
     if (plan->children[0] && !plan->children[1])

@@ -8,6 +8,9 @@
 #include "catalog/table_shards.h"
 #include "sql/optimise/optimise_int.h"
 
+/* A range that the coordinator looks up costs a round trip, as much as this many rows. */
+#define ROUND_TRIP_ROWS 100.0
+
 /* Where the rows of a plan are. */
 typedef struct Spread {
     const Table *table; /* on its shards; NULL: on the coordinator */
@@ -24,6 +27,10 @@ void distribute(Optimiser *o, Plan **slot);
 void distribute_to_one_shard(Optimiser *o, Plan **slot);
 Spread distribute_plan(Optimiser *o, Plan **slot);
 void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread);
+/* Those in the node's own expressions. */
+void distribute_subqueries(Optimiser *o, Plan *plan);
+/* The spread of a union of partitions that is worth one fragment; none for any other plan. */
+Spread distribute_partitions(Optimiser *o, Plan *plan);
 /* Whether the node's own expressions can run on a data node. */
 bool distribute_can_ship(Plan *plan);
 /* The spread of a scan that can run on the shards, whatever its size. */

@@ -13,8 +13,6 @@
 #define BROADCAST_COPIES 3.0
 /* An input from the coordinator is held in its memory. */
 #define INPUT_VALUES_MAX 2e7
-/* A range that the coordinator looks up costs a round trip, as much as this many rows. */
-#define ROUND_TRIP_ROWS  100.0
 /* What is shuffled costs less than what is gathered, since all nodes share the work on it. */
 #define SHUFFLE_COST     0.75
 

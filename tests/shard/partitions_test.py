@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Partitions inherit sharding options, and queries over many of them run at the shards.
+
+    tests/shard/partitions_test.py PROGRAM [TEST...]"""
+
+import functools
+import shutil
+import subprocess
+
+from sharded import MeteredServer, exchanges, expect, expect_equal, expect_error, wire
+
+PARTS = 20
+TABLES = """
+    CREATE TABLE orders (gone int, id int, day int, customer int, total numeric, PRIMARY KEY (id, day)) PARTITION BY RANGE (day) {};
+    CREATE TABLE items (id bigint, day int, line int, price int, PRIMARY KEY (id, day, line)) PARTITION BY RANGE (day) {};
+    CREATE TABLE notes (id int PRIMARY KEY, note text) {};
+    ALTER TABLE orders DROP gone;
+""" + "".join(f"CREATE TABLE {table}{i} PARTITION OF {table} FOR VALUES FROM ({10 * i}) TO ({10 * i + 10});"
+              for table in ("orders", "items") for i in range(PARTS)) + f"""
+    INSERT INTO orders SELECT g, g * 7 % {10 * PARTS}, nullif(g % 900, 3), g % 13 FROM generate_series(1, 6000) g;
+    INSERT INTO items SELECT id, day, line, id % 50 FROM orders, generate_series(1, 2) line WHERE id % 10 > 0;
+    INSERT INTO notes SELECT g, md5(g::text) FROM generate_series(1, 7000, 2) g;
+    GRANT SELECT ON orders TO reader; ALTER TABLE orders ENABLE ROW LEVEL SECURITY; CREATE POLICY most ON orders USING (id % 3 > 0);
+    ANALYZE orders, items, notes"""
+JOIN = "SELECT count(*), sum(price * total) FROM orders JOIN items USING (id, day)"
+QUERIES = (  # each takes one fragment, which sends few rows
+    "SELECT count(*), sum(total), avg(customer) FROM orders",
+    "SELECT day / 50, count(*), max(total) FROM orders WHERE customer > 5 GROUP BY 1 ORDER BY 1",
+    "SELECT tableoid::regclass::text, n FROM (SELECT tableoid, count(*) n FROM orders GROUP BY 1) g ORDER BY 1",
+    JOIN,
+    "SELECT count(*), count(price) FROM orders o LEFT JOIN items i ON i.id = o.id AND line = 2",
+    "SELECT count(*), count(day), max(note) FROM orders FULL JOIN notes USING (id)",
+    "SELECT count(*) FROM orders o WHERE NOT EXISTS (SELECT FROM items i WHERE i.id = o.id)",
+    "SELECT count(*), sum(n) FROM (SELECT id, sum(price) n FROM items GROUP BY id HAVING sum(price) > 90) g",
+    "SELECT id FROM orders ORDER BY total DESC, id LIMIT 7 OFFSET 2",
+    "SELECT day, total FROM orders WHERE id = 77",
+    "SELECT count(*) FROM orders WHERE day >= current_setting('my.day')::int",
+)
+OTHERS = (
+    "SELECT count(*), sum(o.id) FROM orders o JOIN items i ON i.price = o.customer",
+    "SELECT count(DISTINCT customer) FROM orders",
+    "SELECT day, id FROM orders ORDER BY day DESC, id LIMIT 400",
+    "SELECT id FROM orders ORDER BY id LIMIT 5",
+    "SELECT min(id), max(id), min(day) FROM orders",
+    "SELECT count(*) FROM (SELECT FROM orders LIMIT 4000) some_rows",
+    "SELECT count(*), sum(id) FROM orders WHERE day > current_setting('my.day')::int * 9",
+    "SELECT count(*), count(o.id) FROM notes n LEFT JOIN orders o ON o.id = n.id AND day > current_setting('my.day')::int * 9",
+    "SELECT count(*) FROM orders WHERE total > (SELECT avg(price) / 4 FROM items)",
+    "SELECT sum((SELECT sum(price) FROM items i WHERE i.day = g)) FROM generate_series(5, 25) g",
+)
+
+
+@functools.cache
+def load(server):
+    with wire.Client(server) as client:
+        client.rows("CREATE ROLE reader; CREATE SCHEMA whole; GRANT USAGE ON SCHEMA whole TO reader; SET search_path = whole;"
+                    + TABLES.format("", "", ""))
+        like_orders = "WITH (shard_key = 'id', colocate_with = 'orders')"
+        client.rows("SET search_path = public;" + TABLES.format("WITH (shard_key = 'id', shards = 3, replicas = 1)", *[like_orders] * 2))
+    server.cluster.await_shards("count(DISTINCT leader) = 3")
+
+
+def connect(server, schema="public", node=None):
+    load(server)
+    return wire.Client(node or server, options=f"-c search_path={schema} -c my.day=150")
+
+
+def options_of(client, table):
+    return client.value(f"SELECT coalesce(reloptions, '{{}}') FROM pg_class WHERE oid = '{table}'::regclass")
+
+
+def test_new_partitions_inherit_the_options(server):
+    with connect(server) as client:
+        client.rows("""BEGIN;
+            CREATE TABLE p (id bigserial, k int, v text) PARTITION BY LIST (k) WITH (shard_key = 'v, id', shards = 2, replicas = 1);
+            CREATE TABLE plain PARTITION OF p FOR VALUES IN (1) WITH (fillfactor = 50);
+            CREATE TABLE own PARTITION OF p FOR VALUES IN (2) WITH (shards = 4, shard_key = 'k');
+            CREATE TABLE kept PARTITION OF p FOR VALUES IN (3) WITH (reference);
+            CREATE TABLE middle PARTITION OF p FOR VALUES IN (4) PARTITION BY HASH (id) WITH (shards = 5);
+            CREATE TABLE leaf PARTITION OF middle FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+            CREATE TABLE attached (LIKE p); ALTER TABLE p ATTACH PARTITION attached FOR VALUES IN (5);
+            ALTER TABLE p SET (shard_key = 'id', shards = 6);
+            CREATE TABLE later PARTITION OF p FOR VALUES IN (6);
+            CREATE TABLE beside PARTITION OF p FOR VALUES IN (7) WITH (colocate_with = 'notes');
+            INSERT INTO p (k, v) SELECT g % 7 + 1, g FROM generate_series(1, 7000) g; ANALYZE p; COMMIT""")
+        expect_equal([options_of(client, table) for table in ("plain", "own", "kept", "leaf", "attached", "later", "beside")],
+                     ['{fillfactor=50,"shard_key=v, id",shards=2,replicas=1}', "{shards=4,shard_key=k,replicas=1}", "{reference=true}",
+                      '{"shard_key=v, id",shards=5,replicas=1}', "{}", "{shard_key=id,shards=6,replicas=1}",
+                      "{shards=3,replicas=1,shard_key=id}"])
+        server.cluster.await_shards()
+        expect_equal(client.value("SELECT string_agg(table_name || n, ' ' ORDER BY table_name) FROM (SELECT table_name, count(*) n "
+                                  "FROM dbaspot.shards WHERE table_name !~ '^(orders|items)[0-9]|notes' GROUP BY 1) tables"),
+                     "beside3 later6 leaf5 own4 plain2")
+        expect_equal(client.rows("SELECT count(*), count(DISTINCT id), sum(v::int) FROM p"), [["7000", "7000", "24503500"]])
+        expect_equal(client.value("SELECT cache_size FROM pg_sequences WHERE sequencename = 'p_id_seq'"), "1000")
+        expect_error(client, "ALTER TABLE p DROP id", "42P16")
+        client.rows("ALTER TABLE p ALTER v TYPE varchar(9); DROP TABLE middle; DROP TABLE p")
+
+
+def test_queries_run_at_the_shards(server):
+    with connect(server, "whole") as whole, connect(server) as client:
+        for text in QUERIES:
+            found = exchanges(client, text)
+            expect(len(found) == 1 and found[0]["Bytes Received"] < 40_000 and found[0]["Actual Rows"] < 500, f"{text}: {found}")
+        for role in ("NONE", "reader"):
+            for one in (whole, client):
+                one.rows(f"SET ROLE {role}")
+            for text in QUERIES + OTHERS:
+                if role == "NONE" or not ("items" in text or "notes" in text):
+                    expect_equal((text, client.rows(text)), (text, whole.rows(text)))
+
+
+def test_pruned_partitions_are_not_sent(server):
+    with connect(server) as client:
+        sent = []
+        for day in (0, 180, 200):
+            client.rows(f"SET my.day = {day}")
+            sent.append(exchanges(client, QUERIES[-1])[0].get("Bytes Sent", 0))
+        expect(sent[0] > 5 * sent[1] > 0 and sent[2] == 0, sent)
+
+
+def test_a_transaction_sees_its_writes(server):
+    load(server)
+    for node, level in zip(server.cluster.nodes, ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"), strict=True):
+        with connect(server, "whole") as whole, connect(server, node=node) as client:
+            for one in (whole, client):
+                one.rows(f"BEGIN ISOLATION LEVEL {level}")
+                one.rows("UPDATE orders SET day = 199 - day, total = 99 WHERE id % 11 = 0; DELETE FROM items WHERE price = 7")
+            for text in QUERIES:
+                expect_equal((text, client.rows(text)), (text, whole.rows(text)))
+
+
+def test_partitions_that_are_being_split_get_a_fragment_each(server):
+    """The options of both match, but only one has its new shards yet."""
+    with connect(server) as client:
+        client.rows("""CREATE TABLE two (k int PRIMARY KEY) PARTITION BY RANGE (k) WITH (shards = 3, replicas = 1);
+            CREATE TABLE two1 PARTITION OF two FOR VALUES FROM (0) TO (3000);
+            CREATE TABLE two2 PARTITION OF two DEFAULT WITH (shards = 6);
+            INSERT INTO two SELECT generate_series(0, 5999); ANALYZE two; SELECT dbaspot_rebalance_pause()""")
+        client.rows("ALTER TABLE two1 SET (shards = 6)")
+        before = server.cluster.row_calls()
+        expect_equal(client.rows("SELECT count(*), sum(k) FROM two"), [["6000", "17997000"]])
+        expect(server.cluster.row_calls() - before < 3, "the rows were fetched")
+        client.rows("DROP TABLE two; SELECT dbaspot_rebalance_resume()")
+
+
+def test_a_dump_keeps_the_options(server):
+    if not shutil.which("pg_dump"):
+        return
+    url = server.url
+    with connect(server) as client:
+        client.rows("CREATE DATABASE restored")
+        dump = subprocess.run(["pg_dump", url, "-t", "public.orders*"], capture_output=True, check=True).stdout
+        subprocess.run(["psql", "-q", "-v", "ON_ERROR_STOP=1", url.removesuffix("postgres") + "restored"], input=dump,
+                       stdout=subprocess.DEVNULL, check=True)
+        with wire.Client(server, database="restored") as restored:
+            restored.rows("CREATE TABLE newest PARTITION OF orders DEFAULT; ANALYZE orders")
+            expect_equal({options_of(restored, table) for table in ("orders", "orders3", "newest")}, {"{shard_key=id,shards=3,replicas=1}"})
+            expect_equal(restored.rows(QUERIES[0]), client.rows(QUERIES[0]))
+            expect_equal(len(exchanges(restored, QUERIES[0])), 1)
+        client.rows("DROP DATABASE restored")
+
+
+if __name__ == "__main__":
+    wire.main(MeteredServer)
