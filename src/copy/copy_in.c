@@ -343,22 +343,55 @@ done:
     return st;
 }
 
-/* Names the line of the pending row that has failed, if it is known which one that is. */
-static void describe_bad_row(const CopyIn *copy)
+/* `row` counts in the input at hand; UINT32_MAX: it is not known. */
+static void describe_row(const CopyIn *copy, uint32_t row)
 {
     Str name = copy->table->object.name;
-    uint32_t failed = copy->pending.rows_count == 1 ? 1 : inserter_failed_row(copy->inserter);
 
-    if (!copy->has_lines || failed == 0 || failed > copy->pending.rows_count) {
+    if (!copy->has_lines || row == UINT32_MAX) {
         error_add_context(copy->ctx, "COPY %.*s", (int)name.len, name.ptr);
         return;
     }
-    uint32_t row = copy->pending_at + (copy->kept ? copy->kept[failed - 1] : failed - 1);
-
     if (copy->screen)
         row = copy_screen_source(copy->screen, row);
     error_add_context(copy->ctx, "COPY %.*s, line %llu", (int)name.len, name.ptr,
                       (unsigned long long)copy_parser_line(copy->parser, row));
+}
+
+/* Names the line of the pending row that has failed, if it is known which one that is. */
+static void describe_bad_row(const CopyIn *copy)
+{
+    uint32_t failed = copy->pending.rows_count == 1 ? 1 : inserter_failed_row(copy->inserter);
+
+    if (failed == 0 || failed > copy->pending.rows_count)
+        describe_row(copy, UINT32_MAX);
+    else
+        describe_row(copy, copy->pending_at + (copy->kept ? copy->kept[failed - 1] : failed - 1));
+}
+
+static Status write_held(CopyIn *copy, bool if_due)
+{
+    uint32_t failed = UINT32_MAX;
+    Status st = inserter_write_held(copy->ctx, copy->inserter, if_due, &failed);
+
+    if (st != OK)
+        describe_row(copy, failed);
+    return st;
+}
+
+/* A row that is still held precedes the one that has failed, and may fail too. */
+static Status fail_after_held(CopyIn *copy, Status failure)
+{
+    Ctx later;
+
+    if (failure == E_QUERY_CANCELED || failure == STATUS_MOVE || failure == STATUS_LOCK_WAIT)
+        return failure;
+    ctx_init(&later);
+    error_adopt(&later, copy->ctx);
+    Status st = write_held(copy, false);
+    error_adopt(copy->ctx, &later);
+    ctx_free(&later);
+    return st == OK ? failure : st;
 }
 
 static Status insert_pending(CopyIn *copy)
@@ -388,9 +421,10 @@ Status copy_in_drain(CopyIn *copy)
 
     for (;;) {
         if (copy->has_pending) {
-            do
+            do {
+                TRY(write_held(copy, true));
                 st = insert_pending(copy);
-            while (st == STATUS_RETRY);
+            } while (st == STATUS_RETRY);
             TRY(st);
         }
         TRY(ctx_check_cancel(copy->ctx));
@@ -400,6 +434,7 @@ Status copy_in_drain(CopyIn *copy)
             TRY(generate_pending(copy));
             continue;
         }
+        TRY(write_held(copy, false)); /* while the parser still knows their lines */
         if (copy->late.error.status != OK) {
             st = copy->late.error.status;
             error_adopt(copy->ctx, &copy->late);
@@ -422,7 +457,31 @@ Status copy_in_drain(CopyIn *copy)
         TRY(make_batch(copy, rows));
     }
 done:
-    return st;
+    return st == OK ? OK : fail_after_held(copy, st);
+}
+
+static bool find_observer(void *found, Expr *expr)
+{
+    const FuncInfo *info = expr->kind == EXPR_FUNC ? expr->func.info : NULL;
+
+    *(bool *)found |=
+        info && (info->is_routine || (info->volatility == VOLATILE &&
+                                      info->touches == TOUCHES_ANYTHING && !info->uses_sequence));
+    return true;
+}
+
+/* False if a default or the condition could tell whether the earlier rows are written. */
+static bool may_hold_rows(const CopyIn *copy)
+{
+    bool found = copy->options.default_marker.ptr != NULL;
+
+    for (uint32_t i = 0; i < copy->table->columns_count; i++) {
+        if (copy->defaults[i])
+            expr_walk(copy->defaults[i], find_observer, &found);
+    }
+    if (copy->where)
+        expr_walk(copy->where, find_observer, &found);
+    return copy->row_by_row && !found;
 }
 
 static bool must_go_row_by_row(const CopyIn *copy)
@@ -475,6 +534,8 @@ Status copy_in_start(CopyIn *copy, const BindEnv *names)
     copy->row_by_row = must_go_row_by_row(copy);
     TRY(inserter_open(copy->ctx, copy->scope, &copy->env, &copy->target.plan->modify,
                       &copy->inserter));
+    if (may_hold_rows(copy))
+        inserter_hold_rows(copy->inserter, &copy->pending_at);
     TRY(make_parser(copy, names));
 done:
     return st;

@@ -21,6 +21,13 @@ void inserter_set_feed(Inserter *inserter, const WriteFeed *feed);
 Status inserter_batch(Ctx *ctx, Inserter *inserter, const Batch *rows);
 /* After a batch has failed: which of its rows the error is about, from 1. 0: that is not known. */
 uint32_t inserter_failed_row(const Inserter *inserter);
+/* For a caller that gives single rows, and names each by `*position`. Rows for shards may then be
+   held back after their BEFORE triggers (modify/row_hold.h). */
+void inserter_hold_rows(Inserter *inserter, const uint32_t *position);
+/* Writes those, or with `if_due` only if the next row must not come first. To be called so before
+   each attempt of a row, and otherwise after the last one and before any error is reported. *failed
+   is the position of a row that fails. */
+Status inserter_write_held(Ctx *ctx, Inserter *inserter, bool if_due, uint32_t *failed);
 /* After the last batch: foreign keys. May be called again after STATUS_LOCK_WAIT. */
 Status inserter_finish(Ctx *ctx, Inserter *inserter);
 /* The same without foreign keys: the rows are where later statements look for them. */

@@ -510,6 +510,10 @@ static bool is_catchable(CancelReason reason)
 
 bool session_catch_cancel(Session *session)
 {
+    const HeldRows *held = session->nested.held_rows;
+
+    if (held && held->are_needed && held->are_waiting) /* see nested_need_held_rows */
+        return false;
     if (session->ctx.cancel != &session->cancel || !is_catchable(session->cancel_reason))
         return false;
     tell_reason(session);

@@ -68,6 +68,8 @@ Status nested_notice(Session *session, NoticeLevel level, const Error *notice)
 
     if (!is_shown(session, level))
         return OK;
+    if (nested_need_held_rows(session) != OK)
+        return session->ctx.error.status;
     bool holds = session_coordinates(session) && routing->notices.len < HELD_BYTES_MAX &&
                  (!routing->notices.len || clock_mono_ns() - routing->noticed_ns < HELD_NS_MAX);
     Status st = holds ? OK : move_to_leader(session, &session->ctx);

@@ -4,6 +4,7 @@
 // that they never see what they write. An INSERT streams them through a feed (feed.h). RETURNING is
 // kept until all is written, since the statement may still fail or run again.
 #include "exec/modify/modify_int.h"
+#include "exec/modify/row_hold.h"
 
 #include "exec/builders.h"
 #include "exec/insert.h"
@@ -368,7 +369,10 @@ struct Inserter {
     /* Only with triggers: */
     ExecEnv env;
     TriggerQueue queue;
+    RowHolder *holder; /* NULL: each row is written at once */
+    uint32_t failed_position;
 };
+
 /* Keeps triggers from altering the table, and makes lock conflicts wait in place. */
 static Status with_triggers(Inserter *inserter, const ModifyPlan *plan,
                             Status (*step)(Inserter *, const void *), const void *arg)
@@ -396,7 +400,8 @@ static Status insert_step(Inserter *inserter, const void *rows)
     Status st = OK;
     Applied applied = {0};
 
-    TRY(row_writer_apply(inserter->writer, rows, &applied));
+    TRY(inserter->holder ? row_holder_apply(inserter->holder, rows, &applied)
+                         : row_writer_apply(inserter->writer, rows, &applied));
     /* As in PostgreSQL, a row counts even if an INSTEAD OF trigger returns NULL. */
     inserter->rows += inserter->writer->table->object.kind == OBJECT_VIEW
                           ? ((const Batch *)rows)->rows_count
@@ -449,6 +454,27 @@ Status inserter_batch(Ctx *ctx, Inserter *inserter, const Batch *rows)
     TRY(with_triggers(inserter, inserter->writer->plan, insert_step, rows));
 done:
     scope_reset(inserter->worker->batch);
+    return st;
+}
+
+void inserter_hold_rows(Inserter *inserter, const uint32_t *position)
+{
+    inserter->holder = row_holder_new(inserter->writer, position);
+}
+
+static Status write_held_step(Inserter *inserter, const void *arg UNUSED)
+{
+    return row_holder_write(inserter->holder, &inserter->failed_position);
+}
+
+Status inserter_write_held(Ctx *ctx, Inserter *inserter, bool if_due, uint32_t *failed)
+{
+    if (!inserter->holder || (if_due && !row_holder_is_due(inserter->holder)))
+        return OK;
+    inserter->worker->ctx = ctx;
+    Status st = with_triggers(inserter, inserter->writer->plan, write_held_step, NULL);
+    scope_reset(inserter->worker->batch);
+    *failed = inserter->failed_position;
     return st;
 }
 

@@ -29,9 +29,10 @@ Status returning_new(Worker *worker, const Plan *modify, RowStore *rows, Returni
 Status returning_add(const RowWriter *writer, Returning *returning, const Batch *rows);
 
 typedef struct Applied {
-    Returning *returning; /* NULL: none */
-    uint64_t count;       /* grows by the rows that no trigger skipped */
-    Batch last;           /* the rows that were written last, as the triggers left them */
+    Returning *returning;     /* NULL: none */
+    uint64_t count;           /* grows by the rows that no trigger skipped */
+    Batch last;               /* the rows that were written last, as the triggers left them */
+    struct RowHolder *holder; /* takes the checked rows, to write them later; may be NULL */
 } Applied;
 
 /* Inserts, updates or deletes rows, as the writer's plan says, with checks and row triggers. */

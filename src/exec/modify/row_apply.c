@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Applies changes for INSERT, UPDATE, DELETE, MERGE and COPY. With BEFORE ROW triggers each row is
-// written before the next trigger runs; otherwise whole batches are.
-#include "exec/modify/modify_int.h"
+// written before the next trigger runs (but see row_hold.h); otherwise whole batches are.
+#include "exec/modify/row_hold.h"
 #include "exec/trigger/trigger.h"
 #include "storage/table/table_each.h"
 
@@ -112,7 +112,7 @@ done:
     return st;
 }
 
-static Status store_rows(RowWriter *writer, const Batch *rows)
+static Status store_rows(RowWriter *writer, const Batch *rows, RowHolder *holder)
 {
     Status st = OK;
     const ExecEnv *env = writer->worker->query->env;
@@ -126,6 +126,8 @@ static Status store_rows(RowWriter *writer, const Batch *rows)
         TRY(row_writer_check(writer, rows,
                              top->plan->kind == MODIFY_INSERT ? POLICY_INSERTED_ROW
                                                               : POLICY_UPDATED_ROW));
+    if (holder)
+        return row_holder_add(holder, writer, rows);
     TRY((kind == MODIFY_INSERT   ? row_writer_insert
          : kind == MODIFY_UPDATE ? row_writer_update
                                  : row_writer_delete)(writer, rows));
@@ -143,7 +145,7 @@ Status row_writer_write(RowWriter *writer, const Batch *rows, Applied *applied)
     if (rows->rows_count == 0)
         return OK;
     if (writer->table->object.kind == OBJECT_TABLE) /* else INSTEAD OF triggers did the work */
-        TRY(store_rows(writer, rows));
+        TRY(store_rows(writer, rows, applied->holder));
     else if (writer->plan->kind != MODIFY_DELETE)
         TRY(row_writer_check_views(writer, rows));
     applied->count += rows->rows_count;

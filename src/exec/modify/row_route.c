@@ -267,7 +267,8 @@ static Status write_to_leaf(RowWriter *root, uint32_t at, ModifyKind kind, const
 
     TRY(open_leaf(root, at, kind, applied->returning));
     LeafWriters *open = root->router->leaves.data[at];
-    Applied own = {.returning = applied->returning ? &open->returning : NULL};
+    Applied own = {.returning = applied->returning ? &open->returning : NULL,
+                   .holder = applied->holder};
     Batch mapped;
 
     if (root->plan->routing->root == NULL) {

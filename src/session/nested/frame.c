@@ -72,6 +72,19 @@ void nested_leave(Session *session)
     state->waiter.in_place--;
 }
 
+Status nested_need_held_rows(Session *session)
+{
+    HeldRows *rows = session->nested.held_rows;
+
+    if (rows == NULL)
+        return OK;
+    rows->are_needed = true;
+    if (!rows->are_waiting)
+        return OK;
+    /* No client gets this error, and WHEN OTHERS does not catch its code. */
+    return error_raise(&session->ctx, E_QUERY_CANCELED, "earlier rows must be written first");
+}
+
 void nested_context(const Session *session, StrBuf *out)
 {
     for (const NestedFrame *frame = session->nested.frame; frame; frame = frame->outer) {

@@ -20,6 +20,7 @@
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/partition.h"
+#include "sql/plan/traits.h"
 #include "sql/plan/validity.h"
 
 #define STACK_PARAMS_MAX 8
@@ -589,6 +590,17 @@ done:
     return st;
 }
 
+/* An incremental view shows the changes of its sources. */
+static bool may_tell_held_rows(const PlannedStatement *statement, Oid table)
+{
+    for (uint32_t i = 0; i < statement->tables_count; i++) {
+        if (statement->tables[i] == table)
+            return true;
+    }
+    return !statement->reads_only || statement->reads_materialized ||
+           plan_is_volatile(statement->plan) || plan_traits(statement->plan).has_virtual_table;
+}
+
 static Status execute_nested(Lifecycle *self)
 {
     Status st = OK;
@@ -599,6 +611,9 @@ static Status execute_nested(Lifecycle *self)
 
     if (UNLIKELY(e->attempted->scalars)) /* since it was planned again */
         return run_simple(e, e->attempted, e->result);
+    if (UNLIKELY(session->nested.held_rows) &&
+        may_tell_held_rows(&e->chosen->statement, session->nested.held_rows->table))
+        TRY(nested_need_held_rows(session));
     for (uint32_t i = 0; !generic->reads_only && i < e->attempted->variables.count; i++) {
         if (e->params[i]->type.oid >= OID_ROW_TYPE_MIN)
             TRY(row_value_check(&session->ctx, e->scope, session->catalog, e->params[i],
@@ -642,6 +657,7 @@ static Status dispatch(Execution *e, NestedResult *result)
     if (session->nested.frame->read_only && ast->kind != AST_FETCH && ast->kind != AST_CLOSE)
         FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "%s is not allowed in a non-volatile function",
              ast_command_tag(ast));
+    TRY(nested_need_held_rows(session));
     nested_reset_result(session, result);
     result->shape = NULL;
     if (ast->kind == AST_DO)

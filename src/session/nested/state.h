@@ -15,6 +15,7 @@ typedef struct NestedState {
     NestedFrame *frame; /* innermost; NULL: no routine runs */
     ActiveStatement *active;
     struct OpenQuery *open_queries; /* that have rows left to compute */
+    HeldRows *held_rows;            /* of the INSERT whose trigger runs; NULL: it holds none back */
     uintptr_t stack_base;
     TxnWaiter waiter;
     uint64_t last_txn; /* the last transaction in which a routine ran */
@@ -31,6 +32,8 @@ void nested_init(Session *session);
 /* session_replication_role = replica */
 bool session_is_replica_role(const Session *session);
 uint32_t nested_trigger_depth(const Session *session);
+/* Before a routine does what must follow the writing of held rows. Fails if any are waiting. */
+Status nested_need_held_rows(Session *session);
 /* Runs a statement that has no plan. */
 Status nested_run_utility(Session *session, const NestedQuery *query, Variables *variables,
                           NestedResult *result);

@@ -215,6 +215,7 @@ Status nested_cursor_open(Session *session, NestedQuery *query, Variables *varia
                            .pace = cursor->pinned ? PACE_ON_DEMAND_HELD : PACE_AT_ONCE_OR_NOT};
 
     session_prepared_unref(prepared);
+    TRY(nested_need_held_rows(session));
     if (!ast_is(query->ast, AST_SELECT))
         TRY(move_to_leader(session, &session->ctx));
     TRY(run_for_cursor(session, query, variables, &result));

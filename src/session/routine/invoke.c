@@ -319,6 +319,15 @@ static bool is_enabled(void *arg, const Trigger *trigger)
            trigger->mode == (is_replica ? TRIGGER_ON_REPLICA : TRIGGER_ON_ORIGIN);
 }
 
+static HeldRows *mind_rows(void *arg, HeldRows *rows)
+{
+    Session *session = arg;
+    HeldRows *before = session->nested.held_rows;
+
+    session->nested.held_rows = rows;
+    return before;
+}
+
 static Status validate(void *arg, const Routine *routine)
 {
     Status st = OK;
@@ -384,6 +393,7 @@ const RoutineHooks routine_hooks = {
     .aggregate = &agg_routine_kernels,
     .fire = routine_fire,
     .is_enabled = is_enabled,
+    .mind_rows = mind_rows,
     .is_held = is_held,
     .validate = validate,
     .enter = enter,

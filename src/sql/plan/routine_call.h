@@ -96,6 +96,13 @@ typedef struct HoldTest {
     struct HoldState *state; /* NULL at first */
 } HoldTest;
 
+/* Rows that have passed their BEFORE triggers, but are not written yet (exec/modify/row_hold.c). */
+typedef struct HeldRows {
+    Oid table;
+    bool are_waiting; /* there are some, so a routine fails with 57014 before it could tell */
+    bool are_needed;  /* out: a routine would read the table or have an effect */
+} HeldRows;
+
 typedef struct ActiveStatement {
     struct ActiveStatement *outer;
     const PlannedStatement *statement;
@@ -110,6 +117,8 @@ typedef struct RoutineHooks {
     /* Runs the trigger's function, or queues it if its constraint is deferred. */
     Status (*fire)(void *session, Scope *scope, TriggerFiring *firing);
     bool (*is_enabled)(void *session, const Trigger *trigger);
+    /* Routines mind these rows from now on, which may be NULL. Returns the previous ones. */
+    HeldRows *(*mind_rows)(void *session, HeldRows *rows);
     /* Tests the condition of a legal hold that reads settings. */
     Status (*is_held)(void *session, HoldTest *test, const Datum *row, bool *out);
     /* Compiles a body in a procedural language. */

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The held rows are tried all at once. If a key is taken or locked, they take turns instead, so the
+// first of them fails or waits as if it had never been held. See row_hold.h.
+#include "exec/modify/row_hold.h"
+
+#include "exec/modify/row_shards.h"
+#include "exec/row_store.h"
+#include "sql/plan/partition.h"
+#include "sql/plan/recheck.h"
+#include "sql/plan/routine_call.h"
+#include "txn/undo.h"
+
+#define HELD_BYTES_MAX ((size_t)4 << 20)
+/* After a trigger has needed the held rows, so many are written at once. It may well need them
+   again, and each time its work so far is repeated. */
+#define UNHELD_ROWS    2048u
+
+/* Consecutive rows of one table. */
+typedef struct Run {
+    RowWriter *writer;
+    RowStore rows;
+    ARRAY(uint32_t) positions;
+} Run;
+
+struct RowHolder {
+    RowWriter *root;
+    const uint32_t *position;
+    Scope *scope; /* of the runs */
+    /* The second has one row at most, since `held` can name only one table. */
+    Run runs[2];
+    uint32_t runs_count;
+    HeldRows held;
+    uint32_t unheld_count; /* of the next rows */
+    bool is_due;
+};
+
+static bool reaches_shards(const ModifyPlan *plan)
+{
+    for (uint32_t i = 0; plan->routing && i < plan->routing->leaves.count; i++) {
+        if (relation_is_sharded(plan->routing->leaves.data[i].table->relation_id))
+            return true;
+    }
+    return !plan->routing && plan->table->object.kind == OBJECT_TABLE &&
+           relation_is_sharded(plan->table->relation_id);
+}
+
+RowHolder *row_holder_new(RowWriter *writer, const uint32_t *position)
+{
+    if (!modify_has_before_row(writer->plan) || !reaches_shards(writer->plan))
+        return NULL;
+    RowHolder *self = scope_new(writer->worker->scope, RowHolder);
+    *self = (RowHolder){.root = writer,
+                        .position = position,
+                        .scope = scope_open(writer->worker->scope, "held rows"),
+                        .held.table = writer->table->object.oid};
+    return self;
+}
+
+// --- holding ------------------------------------------------------------------------------------
+
+static void begin_run(RowHolder *self, RowWriter *writer, const Batch *like)
+{
+    SqlType *types = scope_new_array(self->scope, SqlType, like->columns_count + 1);
+
+    ASSERT(self->runs_count < ARRAY_COUNT(self->runs));
+    Run *run = &self->runs[self->runs_count++];
+    *run = (Run){.writer = writer};
+    for (uint32_t i = 0; i < like->columns_count; i++)
+        types[i] = like->columns[i].type;
+    row_store_init(&run->rows, self->scope, types, like->columns_count);
+    self->held.table = writer->table->object.oid;
+    self->is_due |=
+        self->runs_count > 1 || !row_shards_may_try(writer, &(Batch){.rows_count = TRIED_ROWS_MIN});
+}
+
+Status row_holder_add(RowHolder *self, RowWriter *writer, const Batch *row)
+{
+    ASSERT(row->rows_count == 1);
+    if (self->held.are_needed && self->held.are_waiting) /* a routine has caught the error */
+        return STATUS_RETRY;
+    if (self->runs_count == 0 || self->runs[self->runs_count - 1].writer != writer)
+        begin_run(self, writer, row);
+    Run *run = &self->runs[self->runs_count - 1];
+    Status st = row_store_append(writer->worker->ctx, &run->rows, row);
+    if (st == OK)
+        array_push(self->scope, &run->positions, *self->position);
+    self->is_due |= scope_data_bytes(self->scope) > HELD_BYTES_MAX;
+    return st;
+}
+
+Status row_holder_apply(RowHolder *self, const Batch *row, Applied *applied)
+{
+    Worker *worker = self->root->worker;
+    const SessionInfo *session = worker->query->env->session;
+
+    ASSERT(!self->is_due);
+    if (self->unheld_count) {
+        self->unheld_count--;
+        return row_writer_apply(self->root, row, applied);
+    }
+    self->held.are_waiting = self->runs_count > 0;
+    self->held.are_needed = false;
+    applied->holder = self;
+    HeldRows *outer = session->routines->mind_rows(session->session, &self->held);
+    Status st = row_writer_apply(self->root, row, applied);
+    session->routines->mind_rows(session->session, outer);
+    if (!self->held.are_needed)
+        return st;
+    self->is_due = true;
+    self->unheld_count = UNHELD_ROWS;
+    if (!self->held.are_waiting)
+        return st;
+    error_clear(worker->ctx);
+    return STATUS_RETRY;
+}
+
+bool row_holder_is_due(const RowHolder *self)
+{
+    return self->is_due;
+}
+
+// --- writing ------------------------------------------------------------------------------------
+
+static Status finish_rows(RowWriter *writer, const Batch *rows)
+{
+    Status st = row_writer_check_views(writer, rows);
+
+    return st == OK ? row_writer_after(writer, MODIFY_INSERT, rows) : st;
+}
+
+static Status write_row(RowWriter *writer, const Batch *row)
+{
+    TxnSavepoint before = txn_savepoint(writer->txn);
+    Ctx *ctx = writer->worker->ctx;
+    Status st;
+
+    while ((st = row_writer_insert(writer, row)) == STATUS_RETRY) {
+        txn_undo_writes(writer->txn, before);
+        TRY(ctx_check_cancel(ctx));
+    }
+    ASSERT(st != STATUS_LOCK_WAIT); /* with triggers, it waits in place */
+    TRY(st);
+    TRY(finish_rows(writer, row));
+done:
+    return st;
+}
+
+static Status write_batch(RowWriter *writer, const Batch *rows, const uint32_t *positions,
+                          uint32_t *failed)
+{
+    Status st = OK;
+    Worker *worker = writer->worker;
+    bool is_done = false;
+    Batch row;
+
+    *failed = positions[0];
+    if (row_shards_may_try(writer, rows))
+        TRY(row_writer_try_insert_all(writer, rows, &(ShardClaims){0}, &is_done));
+    for (uint32_t i = 0; i < rows->rows_count; i++) {
+        *failed = positions[i];
+        TRY(ctx_check_cancel(worker->ctx));
+        scope_reset(worker->batch);
+        batch_range(&row, worker->batch, rows, i, 1);
+        TRY(is_done ? finish_rows(writer, &row) : write_row(writer, &row));
+    }
+done:
+    return st;
+}
+
+Status row_holder_write(RowHolder *self, uint32_t *failed)
+{
+    Status st = OK;
+
+    for (const Run *run = self->runs; run < self->runs + self->runs_count; run++) {
+        const uint32_t *positions = run->positions.data;
+
+        for (uint32_t i = 0; i < run->rows.batches.count && run->rows.batches.data[i].rows_count;
+             i++) {
+            TRY(write_batch(run->writer, &run->rows.batches.data[i], positions, failed));
+            positions += run->rows.batches.data[i].rows_count;
+        }
+    }
+done:
+    scope_reset(self->scope);
+    self->runs_count = 0;
+    self->is_due = false;
+    return st;
+}
