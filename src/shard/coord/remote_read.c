@@ -86,16 +86,18 @@ Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map,
 
     TRY(remote_enter_briefly(ctx, self));
     TRY(remote_settle_batch(ctx, self));
-    if (rows && request->keys_count == 1) {
+    if (rows && request->keys_count == 1 && !request->relations) {
         TRY(remote_fetch(ctx, self, request, rows, found));
         if (*found)
             goto done;
     }
-    if (!map)
+    if (!map && !request->relations)
         TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relation, &map));
     const Shard **shards = scope_new_array(self->scratch, const Shard *, request->keys_count + 1);
     ReadSpread spread = READ_ONE_SET;
     for (uint32_t i = 0; i < request->keys_count; i++) {
+        if (request->relations)
+            TRY(maps_at_snapshot(ctx, self, request->snapshot, request->relations[i], &map));
         shards[i] = shard_map_at_key(self->scratch, map, request->keys[i]);
         spread = shards[i]->set == shards[0]->set ? spread : READ_SEVERAL_SETS;
     }
@@ -310,6 +312,7 @@ Status remote_start_scans(Ctx *ctx, const RemoteRead *request, const KeyRange *r
             RemoteScan *scan;
 
             each.range = ranges[end];
+            each.relation = request->relations ? request->relations[end] : request->relation;
             TRY(remote_scan(ctx, &each, &scan));
             scans[end] = (MergedScan *)scan;
             cursors += scans[end]->count;

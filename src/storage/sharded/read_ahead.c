@@ -19,9 +19,9 @@
 #define ENTRY_BYTES  64u
 #define BYTES_MAX    ((size_t)16 << 20)
 
-typedef enum ReadKind { READ_KEY, READ_SCAN, READ_REST } ReadKind;
+typedef enum ReadKind { READ_KEY, READ_SCAN, READ_REST, READ_KINDS_COUNT } ReadKind;
 
-/* Reads that can share a round. */
+/* Reads of one kind and direction can share a round, such as those of many partitions. */
 typedef struct ReadGroup {
     RelationId relation;
     uint16_t kind;
@@ -30,6 +30,7 @@ typedef struct ReadGroup {
 
 typedef struct Entry {
     bool is_fetched;
+    RelationId relation;
     KeyRange range; /* a key is its `low` */
     bool is_found;
     Str row;
@@ -44,7 +45,7 @@ struct ReadAhead {
     Snapshot inner, outer;
     bool rehearses;
     StrMap *entries;
-    U64Map *wanted; /* an EntryList for each ReadGroup */
+    EntryList wanted[READ_KINDS_COUNT][2]; /* also by direction */
     StrBuf name;
     uint32_t wanted_count;
     uint64_t misses;
@@ -70,19 +71,12 @@ static ReadAhead *cache_of(const RemoteRead *request)
 static void want(ReadAhead *self, ReadGroup group, KeyRange range)
 {
     Entry *entry = scope_new(self->scope, Entry);
-    uint64_t id;
 
-    static_assert(sizeof group == sizeof id, "it is the key of its list");
-    memcpy(&id, &group, sizeof id);
-    EntryList *list = u64map_get(self->wanted, id);
-    if (!list) {
-        list = scope_new(self->scope, EntryList);
-        u64map_put(self->wanted, id, list);
-    }
+    entry->relation = group.relation;
     entry->range =
         (KeyRange){str_copy(self->scope, range.low),
                    range.has_high ? str_copy(self->scope, range.high) : STR(""), range.has_high};
-    array_push(self->scope, list, entry);
+    array_push(self->scope, &self->wanted[group.kind][group.descending], entry);
     strmap_put(self->entries, str_copy(self->scope, strbuf_str(&self->name)), entry);
     self->wanted_count++;
     self->bytes += ENTRY_BYTES + 2 * self->name.len;
@@ -266,23 +260,30 @@ static Status fetch_ranges(Ctx *ctx, ReadAhead *self, const RemoteRead *request,
     return st;
 }
 
-static Status fetch_group(Ctx *ctx, ReadAhead *self, ReadGroup group, EntryList *list)
+static Status fetch_wanted(Ctx *ctx, ReadAhead *self, ReadKind kind, bool descending)
 {
     Status st = OK;
+    EntryList *list = &self->wanted[kind][descending];
+
+    if (list->count == 0)
+        return OK;
     RemoteRead request = {.scope = scope_open(self->scope, "round"),
                           .snapshot = &self->inner,
-                          .relation = group.relation,
-                          .descending = group.descending};
-    uint32_t step = group.kind == READ_KEY ? ROUND_KEYS : ROUND_RANGES;
+                          .descending = descending};
+    uint32_t step = kind == READ_KEY ? ROUND_KEYS : ROUND_RANGES;
 
     for (uint32_t at = 0; at < list->count && self->bytes < self->bytes_max; at += step) {
         uint32_t count = MIN(step, list->count - at);
+        RelationId *relations = scope_new_array(request.scope, RelationId, count);
 
+        for (uint32_t i = 0; i < count; i++)
+            relations[i] = list->data[at + i]->relation;
+        request.relations = relations;
         TRY(ctx_check_cancel(ctx));
-        TRY(group.kind == READ_KEY ? fetch_keys(ctx, self, request, list->data + at, count)
-                                   : fetch_ranges(ctx, self, &request,
-                                                  group.kind == READ_SCAN ? FIRST_ROWS : LATER_ROWS,
-                                                  list->data + at, count));
+        TRY(kind == READ_KEY
+                ? fetch_keys(ctx, self, request, list->data + at, count)
+                : fetch_ranges(ctx, self, &request, kind == READ_SCAN ? FIRST_ROWS : LATER_ROWS,
+                               list->data + at, count));
         scope_reset(request.scope);
     }
 done:
@@ -305,13 +306,10 @@ static Status charge(Ctx *ctx, ReadAhead *self)
 Status read_ahead_fetch(Ctx *ctx, ReadAhead *self)
 {
     Status st = OK;
-    ReadGroup group;
-    uint64_t id;
-    void *list;
 
-    for (uint32_t at = 0; st == OK && u64map_next(self->wanted, &at, &id, &list);) {
-        memcpy(&group, &id, sizeof group);
-        st = fetch_group(ctx, self, group, list);
+    for (ReadKind kind = READ_KEY; kind < READ_KINDS_COUNT; kind++) {
+        for (int descending = 0; st == OK && descending < 2; descending++)
+            st = fetch_wanted(ctx, self, kind, descending);
     }
     self->wanted_count = 0;
     self->misses = 0;
@@ -332,7 +330,6 @@ ReadAhead *read_ahead_new(Scope *scope, const Snapshot *snapshot, size_t work_me
                         .inner = *snapshot,
                         .outer = *snapshot,
                         .entries = strmap_new(scope),
-                        .wanted = u64map_new(scope),
                         .bytes_max = bytes_max};
     self->outer.remote = &self->reader;
     strbuf_init_in(&self->name, scope);

@@ -15,6 +15,8 @@ typedef struct RemoteRead {
     bool descending;
     const Str *keys; /* of look-ups */
     uint32_t keys_count;
+    const RelationId
+        *relations; /* by key, or by range of start_scans; NULL: all are of `relation` */
 } RemoteRead;
 
 typedef struct RemoteScan RemoteScan;

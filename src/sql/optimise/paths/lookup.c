@@ -228,7 +228,7 @@ void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *righ
     node.probe = find_probe(o, rel, &conditions);
     if (node.probe == NULL || probe_cost(node.probe) > cost_max)
         return;
-    node.cost = left->cost + left->rows * probe_cost(node.probe) * PROBE_RISK;
+    node.cost = left->cost + left->rows * probe_cost_in_join(g, left, node.probe) * PROBE_RISK;
     /* A search that gives up computes the whole relation once. */
     bool is_bounded = node.probe->kind == PLAN_SETOP && node.probe->setop.op == SETOP_ATTEMPT;
     if (!is_bounded && best->left && left->left && left->rows < DOUBTED_RUNS &&

@@ -4,9 +4,14 @@
 // trials are limited, which bounds planning time. See probe.h.
 #include "sql/optimise/paths/probe.h"
 
+#include "sql/plan/partition.h"
+
 #define TRIALS_MAX      48 /* trials nest, so their number could grow exponentially */
 #define NODES_MAX       64
 #define COST_ROUND_TRIP 200.0
+/* Of a read that is rehearsed and then fetched with those of other rows (exec/join/look_ahead.h).
+ */
+#define COST_READ_AHEAD 25.0
 #define COST_PLAN_ARM   10.0
 
 /* An uncorrelated subquery runs once, but every probe would hash or copy its rows again. */
@@ -67,17 +72,44 @@ double probe_planning_cost(const Plan *logical)
            probe_planning_cost(logical->children[1]);
 }
 
-static double remote_cost(const Plan *plan)
+static double remote_reads(const Plan *plan)
 {
     if (plan == NULL)
         return 0;
     if (plan->kind == PLAN_SCAN)
-        return relation_is_sharded(plan->scan.table->relation_id) ? COST_ROUND_TRIP : 0;
-    double left = remote_cost(plan->children[0]), right = remote_cost(plan->children[1]);
+        return relation_is_sharded(plan->scan.table->relation_id);
+    double left = remote_reads(plan->children[0]), right = remote_reads(plan->children[1]);
     return plan->kind == PLAN_SETOP && plan->setop.picks_one ? MAX(left, right) : left + right;
 }
 
 double probe_cost(const Plan *plan)
 {
-    return COST_NESTED_RUN + plan->cost + remote_cost(plan);
+    return COST_NESTED_RUN + plan->cost + remote_reads(plan) * COST_ROUND_TRIP;
+}
+
+/* A LATERAL item passes on the rows of each run by themselves, unless it is a function. */
+static bool gives_batches(const Plan *plan)
+{
+    if (plan == NULL)
+        return true;
+    if (plan->kind == PLAN_JOIN && plan->join.dependent)
+        return plan_guarded(plan->children[1])->kind == PLAN_FUNCTION &&
+               gives_batches(plan->children[0]);
+    return gives_batches(plan->children[0]) && gives_batches(plan->children[1]);
+}
+
+static bool join_gives_batches(const JoinGraph *g, const JoinNode *node)
+{
+    if (node->plan || !node->left)
+        return gives_batches(node->plan ? node->plan : g->b->rels[__builtin_ctzll(node->set)].plan);
+    return !node->probe && join_gives_batches(g, node->left) && join_gives_batches(g, node->right);
+}
+
+double probe_cost_in_join(const JoinGraph *g, const JoinNode *left, const Plan *plan)
+{
+    double reads = remote_reads(plan);
+
+    if (reads == 0 || g->b->o->statement->runs_routines || !join_gives_batches(g, left))
+        return probe_cost(plan);
+    return COST_NESTED_RUN + plan->cost + reads * COST_READ_AHEAD;
 }

@@ -5,7 +5,7 @@
 #ifndef DBASPOT_SQL_OPTIMISE_PATHS_PROBE_H
 #define DBASPOT_SQL_OPTIMISE_PATHS_PROBE_H
 
-#include "sql/optimise/optimise_int.h"
+#include "sql/optimise/join_order.h"
 
 /* True if running the plan many times changes nothing, and costs what the estimates say. */
 bool probe_is_possible(const Plan *plan);
@@ -15,5 +15,7 @@ Plan *probe_plan(Optimiser *o, const Plan *logical, const ExprList *conditions);
 double probe_planning_cost(const Plan *logical);
 /* Of one run of such a plan. */
 double probe_cost(const Plan *plan);
+/* The same for a row of `left`. It is less if the reads of sharded tables share round trips. */
+double probe_cost_in_join(const JoinGraph *g, const JoinNode *left, const Plan *plan);
 
 #endif
