@@ -174,6 +174,7 @@ static void copy_lists(Optimiser *o, Plan *plan)
         copy_list(o, &plan->aggregate.groups);
         copy_list(o, &plan->aggregate.aggs);
         break;
+    case PLAN_EXCHANGE: copy_list(o, &plan->exchange.keys); break;
     case PLAN_LOCK_ROWS: copy_locks(o, plan); break;
     case PLAN_DISTINCT: copy_list(o, &plan->distinct.on); break;
     case PLAN_SORT: copy_keys(o, &plan->sort.keys, plan->sort.keys_count); break;

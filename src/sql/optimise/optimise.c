@@ -392,6 +392,7 @@ static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exac
         columns_note_read(o, *slot);
     if (!o->env->planner.as_written)
         TRY(push_conditions(o, slot, &none));
+    first_rows = distribute_first_rows(o, *slot, first_rows);
     if (first_rows && !o->env->planner.as_written)
         early_first_rows(o, slot, first_rows);
     *slot = plan_shaped(o->scope, *slot, columns, count);
@@ -520,8 +521,7 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
 
     if (has_denied_calls)
         TRY(denied_calls_check_output(ctx, scope, statement->plan));
-    /* A cursor reads shards to their end when it opens. */
-    TRY(plan_statement(&o, rows >= FIRST_ROWS_OF_CURSOR && distribute_is_needed(&o) ? 0 : rows));
+    TRY(plan_statement(&o, rows));
     if (o.unpopulated && !env->defines)
         TRY(view_check_populated(ctx, o.unpopulated));
     if (has_denied_calls)

@@ -350,7 +350,6 @@ static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
     IdSet below = {0};
 
     switch (plan->kind) {
-    case PLAN_EXCHANGE: break; /* made after this pass */
     case PLAN_SCAN:
         if (!exact)
             prune_scan(o, plan, need);
@@ -394,6 +393,7 @@ static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
     case PLAN_SORT:
     case PLAN_LIMIT:
     case PLAN_DISTINCT:
+    case PLAN_EXCHANGE: /* a gather, whose keys have no columns */
     case PLAN_LOCK_ROWS: prune_through(o, plan, need, exact); break;
     case PLAN_WINDOW: return prune_window(o, plan, need, exact);
     case PLAN_RECURSIVE:

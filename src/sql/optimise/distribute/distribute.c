@@ -5,10 +5,12 @@
 #include "sql/optimise/distribute/distribute.h"
 
 #include "catalog/table_shards.h"
+#include "sql/optimise/first_rows.h"
 #include "sql/plan/ctid.h"
 #include "sql/plan/nearest.h"
 
 #define TOP_ROWS_MAX 1e6
+#define CURSOR_SHARE 0.02
 
 static void check_expr(void *arg, Expr **expr)
 {
@@ -280,9 +282,11 @@ static void find_subqueries(void *arg, Expr **expr)
     expr_walk(*expr, distribute_subquery, arg);
 }
 
-void distribute_subqueries(Optimiser *o, Plan *plan)
+void distribute_all_subqueries(Optimiser *o, Plan *plan)
 {
     plan_each_expr(plan, find_subqueries, o);
+    for (int i = 0; i < 2 && plan->children[i]; i++)
+        distribute_all_subqueries(o, plan->children[i]);
 }
 
 /* The LIMIT that tells whether a trial has enough rows stays with the node that asks. */
@@ -308,12 +312,14 @@ static bool reads_few_rows_by_row(const Plan *plan)
 
 Spread distribute_plan(Optimiser *o, Plan **slot)
 {
-    if ((*slot)->kind == PLAN_EXCHANGE)
+    if ((*slot)->kind == PLAN_EXCHANGE) {
+        distribute_all_subqueries(o, *slot);
         return (Spread){0};
+    }
     if (is_large_scan(o, *slot))
         lift_filters(o, slot);
     Plan *plan = *slot;
-    distribute_subqueries(o, plan);
+    plan_each_expr(plan, find_subqueries, o);
     if (is_large_scan(o, plan))
         return distribute_scan(o, plan);
     Spread partitions = distribute_partitions(o, plan);
@@ -336,6 +342,17 @@ void distribute(Optimiser *o, Plan **slot)
     Spread spread = distribute_plan(o, slot);
 
     distribute_gather(o, slot, &spread);
+}
+
+/* A cursor that locks rows reads shards to their end when it opens. Others are often read to their
+   end too, and an order that takes a look-up for each row would then cost many times a sort. */
+uint32_t distribute_first_rows(const Optimiser *o, const Plan *plan, uint32_t rows)
+{
+    if (rows < FIRST_ROWS_OF_CURSOR || !distribute_is_needed(o))
+        return rows;
+    if (!o->statement->reads_only)
+        return 0;
+    return (uint32_t)MIN(MAX(rows, plan->rows_estimate * CURSOR_SHARE), UINT32_MAX);
 }
 
 bool distribute_is_needed(const Optimiser *o)

@@ -27,8 +27,8 @@ void distribute(Optimiser *o, Plan **slot);
 void distribute_to_one_shard(Optimiser *o, Plan **slot);
 Spread distribute_plan(Optimiser *o, Plan **slot);
 void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread);
-/* Those in the node's own expressions. */
-void distribute_subqueries(Optimiser *o, Plan *plan);
+/* For a plan that is part of a fragment as it is: the subqueries of all its nodes. */
+void distribute_all_subqueries(Optimiser *o, Plan *plan);
 /* The spread of a union of partitions that is worth one fragment; none for any other plan. */
 Spread distribute_partitions(Optimiser *o, Plan *plan);
 /* Whether the node's own expressions can run on a data node. */
@@ -62,6 +62,8 @@ bool distribute_is_grouped(const Spread *spread, const ExprList *exprs);
 Spread distribute_renamed(Optimiser *o, const Spread *below, const Plan *plan,
                           const ExprList *exprs);
 
+/* For how many first rows to plan, if the reader is likely to stop after `rows`; 0: for all. */
+uint32_t distribute_first_rows(const Optimiser *o, const Plan *plan, uint32_t rows);
 /* Whether the statement reaches a shard. */
 bool distribute_is_needed(const Optimiser *o);
 

@@ -8,6 +8,7 @@
 #include "sql/optimise/one_time.h"
 
 #include "sql/optimise/access.h"
+#include "sql/optimise/distribute/shard_cut.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/join_order.h"
 #include "sql/plan/effects.h"
@@ -60,7 +61,7 @@ SortKey *early_copy_keys(Optimiser *o, const Goal *goal)
     return keys;
 }
 
-static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
+Plan *early_limit_stream(Optimiser *o, Plan *plan, const Goal *goal)
 {
     Stream stream = order_stream(o, plan, goal);
 
@@ -74,7 +75,15 @@ static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
     limit->limit.keys_count = limit->limit.with_ties ? stream.sorted : 0;
     limit->rows_estimate = MAX(plan->rows_estimate * stream.share, 1);
     limit->cost = order_stream_cost(&stream);
-    return early_bound_guess(o, limit, plan, goal);
+    return limit;
+}
+
+static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
+{
+    Plan *limit = early_limit_stream(o, plan, goal);
+
+    return limit ? cheaper(early_bound_guess(o, limit, plan, goal), shard_cut(o, plan, goal))
+                 : NULL;
 }
 
 Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal)

@@ -24,6 +24,7 @@ typedef struct Goal {
     bool may_merge;        /* the arms of a union */
     bool may_group;        /* in order, which is far slower than hashing if all are read */
     bool is_merged;        /* of a union right below another whose arms are merged */
+    bool is_at_shards;     /* of a scan that each shard runs by itself */
     double rows;
     double share; /* of the plan's rows, ties apart */
     Expr *limit;  /* `rows` at run time; NULL: unknown */
@@ -80,6 +81,8 @@ Plan *early_cut(Optimiser *o, Plan *plan, const Goal *goal);
 bool early_can_cut_window(const WindowPlan *window);
 /* The same as early_cut, by cutting its input short. */
 Plan *early_cut_below(Optimiser *o, const Plan *plan, const Goal *goal);
+/* A LIMIT over the plan as a stream, with ties if the goal needs them. NULL: it cannot stream. */
+Plan *early_limit_stream(Optimiser *o, Plan *plan, const Goal *goal);
 /* Just the wanted rows, in order. NULL if the goal has no keys or needs ties. */
 Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal);
 /* LIMIT + OFFSET, without overflow; NULL if they cannot be evaluated twice. Negative values are

@@ -104,7 +104,7 @@ static Stream stream_by_key(const AccessSearch *s, KeyInfo *key, const KeyOrder 
     }
     /* The coordinator merges the shards itself, so it fetches rows before they are filtered. */
     if (relation_is_sharded(scan->table->relation_id) && o->env->planner.fragment_rows >= 0 &&
-        path.cost * stream.share > COST_FRAGMENT)
+        !goal->is_at_shards && path.cost * stream.share > COST_FRAGMENT)
         path.cost += path.rows * COST_REMOTE_ROW * (key->index ? 2 : 1);
     access_apply(o, stream.plan, s->conjuncts, &path);
     scan->descending = order->backward;
