@@ -12,6 +12,12 @@
 #include "sql/plan/traits.h"
 #include "txn/delegated.h"
 #include "txn/frame.h"
+#include "txn/replica.h"
+
+/* A paused fragment keeps a thread and a queue of rows in its set, and is lost with the set's
+   leader. So a small result is read at once, and a session pauses only a few queries. */
+#define SHARD_ROWS_AT_ONCE   2048.0
+#define PAUSED_AT_SHARDS_MAX 4u
 
 struct OpenQuery {
     Session *session;
@@ -21,7 +27,7 @@ struct OpenQuery {
     ExecStream *stream;
     Snapshot snapshot;
     RelationId *relations; /* by table of a plan that runs routines, when it was opened */
-    bool must_read_ahead;
+    bool reads_shards, must_read_ahead;
     bool is_running, has_failed;
 };
 
@@ -31,14 +37,31 @@ ResultStore *session_result_store(Session *session, Scope *scope)
                             session_work_mem(session), quota_spill_open(tenancy_quota(session)));
 }
 
-/* A system view has no snapshot, and a connection to a shard serves one statement at a time. */
-static bool must_read_at_once(const Session *session, const PlannedStatement *statement)
+static bool reads_shards(const Session *session, const PlannedStatement *statement)
 {
     for (uint32_t i = 0; i < statement->tables_count; i++) {
         if (table_reaches_shards(session->catalog, statement->tables[i], false))
             return true;
     }
-    return plan_traits(statement->plan).has_virtual_table;
+    return false;
+}
+
+/* A replica's snapshot holds no history in the sets. */
+static bool may_pause_at_shards(const Session *session, const PlannedStatement *statement)
+{
+    uint32_t paused = 0;
+
+    for (const OpenQuery *query = session->nested.open_queries; query; query = query->next)
+        paused += query->reads_shards && !query->must_read_ahead;
+    return statement->reads_only && statement->plan->rows_estimate > SHARD_ROWS_AT_ONCE &&
+           paused < PAUSED_AT_SHARDS_MAX && !txn_manager_is_replica(session->node->txns);
+}
+
+/* A system view has no snapshot. */
+static bool must_read_at_once(const Session *session, const PlannedStatement *statement)
+{
+    return (reads_shards(session, statement) && !may_pause_at_shards(session, statement)) ||
+           plan_traits(statement->plan).has_virtual_table;
 }
 
 bool open_query_pays(const Session *session, const PlannedStatement *statement)
@@ -142,6 +165,7 @@ Status open_query_new(Session *session, Scope *scope, const OpenQueryOptions *op
     ASSERT(!session->request.on_loop);
     *query = (OpenQuery){.session = session,
                          .options = *options,
+                         .reads_shards = reads_shards(session, options->statement),
                          .must_read_ahead = must_read_at_once(session, options->statement)};
     if (options->statement->runs_routines)
         query->relations = list_relations(session, scope, options->statement);

@@ -6,11 +6,15 @@
 // than the transaction has written to them, if an input is too large, or if a constant fails that
 // might never be needed. Partitions that are not colocated get a gather each.
 //
+// For a cursor, the reading is a step of its own, which can pause.
+//
 // An input from other shards is a gather too, which runs first and to its end. It leaves its rows
 // in outboxes on the data nodes, so only their addresses pass through the coordinator.
+#include "exec/demand/producer.h"
 #include "exec/eval/eval.h"
 #include "exec/eval/own_error.h"
 #include "exec/fragment/fragment_int.h"
+#include "exec/limit.h"
 #include "exec/scan.h"
 #include "os/clock.h"
 #include "sql/plan/counters.h"
@@ -29,6 +33,7 @@ typedef struct Gather {
     const Plan *plan;
     Plan *fragment; /* its child without pruned partitions; NULL: it reads nothing */
     Stage *to;
+    Step *step;
     const FragmentOps *ops;
     ExecCounter *counter; /* NULL: not counted */
     FragmentParts parts;
@@ -435,11 +440,29 @@ done:
 
 // --- the step -----------------------------------------------------------------------------------
 
+static Status close_scope(Query *query UNUSED, void *scope)
+{
+    scope_close(scope);
+    return OK;
+}
+
+/* Puts the steps that were added behind the gather's own, so that a producer can pause in them. The
+   fragments pause too, once their queues are full. */
+static void run_added_later(Query *query, const Gather *self, Scope *scope)
+{
+    query_add_step(query, close_scope, scope);
+    *query->steps_end = self->step->next;
+    self->step->next = query->steps;
+}
+
 /* The query's list of steps is lent to those that are built now. */
 static Status gather_run(Query *query, void *arg)
 {
     Status st = OK;
     Gather *self = arg;
+
+    if (limit_is_reached(self->to)) /* by an earlier arm of a union */
+        return OK;
     Scope *scope = scope_open(query->scope, "fragment");
     Step *steps = query->steps, **steps_end = query->steps_end;
     ExecCounter *counted = query->counted;
@@ -457,7 +480,12 @@ static Status gather_run(Query *query, void *arg)
     } else {
         TRY(build_plan(query, self->plan->children[0], self->to));
     }
-    TRY(run_added(query));
+    if (query->producer && producer_rows_wanted(self->to)) {
+        run_added_later(query, self, scope);
+        scope = NULL;
+    } else {
+        TRY(run_added(query));
+    }
 done:
     query->steps = steps;
     query->steps_end = steps_end;
@@ -475,6 +503,8 @@ Status build_exchange(Query *query, const Plan *plan, Stage *to)
     Gather *self = gather_new(query, plan, query->counted);
     self->to = to;
     self->may_end_early = query->below_limit;
+    Step **link = query->steps_end;
     query_add_step(query, gather_run, self);
+    self->step = *link;
     return OK;
 }

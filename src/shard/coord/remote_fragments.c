@@ -66,13 +66,14 @@ done:
     return remote_leave(self, st);
 }
 
-/* Closing the connection would do too, but the next fragment would have to make a new one. */
+/* Closing the connection does too, but the next fragment has to make a new one. An event loop,
+   which can close a cursor, must not wait for the reply. */
 static void stop_task(void *arg)
 {
     SetCall *call = arg;
     Ctx ctx;
 
-    if (!call->call.is_open)
+    if (!call->call.is_open || shard_on_event_loop())
         return;
     ctx_init(&ctx);
     set_call_begin(call, CALL_END, (SetHeader){0});
