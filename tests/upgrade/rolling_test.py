@@ -26,6 +26,7 @@ TABLES = """CREATE TABLE plain (k int PRIMARY KEY);
             CREATE TABLE one (k int PRIMARY KEY) WITH (shard_key = 'k', shards = 3);
             CREATE TABLE many (k int PRIMARY KEY, u int UNIQUE) WITH (shard_key = 'k', shards = 3);
             CREATE ROLE app LOGIN"""
+PARTITIONED = "CREATE TABLE IF NOT EXISTS parted (k int) PARTITION BY RANGE (k) WITH (shards = 3)"
 INSERTS = {"plain": "({0})", "one": "({0})", "many": "({0}, -{0})"}
 PROTOCOLS = "SELECT min(protocol), min(newest_protocol), max(newest_protocol) FROM dbaspot.nodes"
 
@@ -165,7 +166,10 @@ def upgrade_under_load(cluster, old, new):
         expect_error(client, "SELECT dbaspot_cluster_finalize()", "42501")
     if newest != OLDEST:
         expect_status(cluster, "All nodes are upgraded")
+        with cluster.leader().connect() as client:
+            expect_error(client, PARTITIONED, "55000")
         finalize(cluster, load, old, new, newest)
+        cluster.rows(PARTITIONED)
     else:
         nodes[0].admin("finalize")
     await_protocols(cluster, newest, newest, newest)
