@@ -4,13 +4,17 @@
 // inputs, starts it in every set, and reads each set's output as a morsel. It runs the fragment
 // itself, on fetched rows, if its tables are not colocated at the snapshot, if it reads far less
 // than the transaction has written to them, if an input is too large, or if a constant fails that
-// might never be needed.
+// might never be needed. Partitions that are not colocated get a gather each.
+//
+// For a cursor, the reading is a step of its own, which can pause.
 //
 // An input from other shards is a gather too, which runs first and to its end. It leaves its rows
 // in outboxes on the data nodes, so only their addresses pass through the coordinator.
+#include "exec/demand/producer.h"
 #include "exec/eval/eval.h"
 #include "exec/eval/own_error.h"
 #include "exec/fragment/fragment_int.h"
+#include "exec/limit.h"
 #include "exec/scan.h"
 #include "os/clock.h"
 #include "sql/plan/counters.h"
@@ -21,11 +25,15 @@
 #define COPIES_OF_FETCH 10
 /* The rows that a scan below a LIMIT is taken to read at most. */
 #define LIMITED_ROWS    100.0
+/* Of each partition, in a fragment that only saves round trips. */
+#define FEW_ROWS        10.0
 
 typedef struct Gather {
     Source source;
     const Plan *plan;
+    Plan *fragment; /* its child without pruned partitions; NULL: it reads nothing */
     Stage *to;
+    Step *step;
     const FragmentOps *ops;
     ExecCounter *counter; /* NULL: not counted */
     FragmentParts parts;
@@ -151,7 +159,7 @@ static Status encode_common(Query *query, Gather *self)
     bytes_put_u8(&self->common, env->gpu);
     bytes_put_u8(&self->common, env->gpu_hash);
     bytes_put_u32(&self->common, self->plan->exchange.keys.count ? 1 : self->shards.count);
-    Status st = fragment_encode_plan(query->caller, self->plan->children[0], &self->common);
+    Status st = fragment_encode_plan(query->caller, self->fragment, &self->common);
     filters_encode(query, &self->parts, &self->common);
     return st == OK ? routes_encode(query->caller, &self->routes, &self->common) : st;
 }
@@ -198,7 +206,35 @@ static double rows_to_fetch(const Gather *self, const Plan *plan, bool may_end_e
 static bool copies_too_much(const Gather *self)
 {
     return (double)self->shards.writes_count >
-           COPIES_OF_FETCH * rows_to_fetch(self, self->plan->children[0], self->may_end_early);
+           COPIES_OF_FETCH * rows_to_fetch(self, self->fragment, self->may_end_early);
+}
+
+/* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
+static bool widens_reads(const Query *query, const Gather *self)
+{
+    if (!query->env->snapshot->observer)
+        return false;
+    return self->plan->exchange.keys.count ||
+           (self->parts.scans.count > 1 &&
+            rows_to_fetch(self, self->fragment, false) < FEW_ROWS * self->parts.scans.count &&
+            self->parts.inputs.count == 0);
+}
+
+static Status locate(Query *query, Gather *self)
+{
+    Status st = OK;
+    FragmentParts *parts = &self->parts;
+
+    TRY(fragment_prune(query, self->plan->children[0], &self->fragment));
+    if (!self->fragment)
+        return OK;
+    fragment_find_parts(query->scope, self->fragment, parts);
+    if (parts->scans.count == 0)
+        array_push(query->scope, &parts->relations, self->plan->exchange.table->relation_id);
+    TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
+                          parts->relations.count, &self->shards));
+done:
+    return st;
 }
 
 static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at, bool *is_done);
@@ -210,8 +246,7 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
     const FragmentParts *parts = &self->parts;
     bool is_near = false;
 
-    TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
-                          parts->relations.count, &self->shards));
+    TRY(locate(query, self));
     if (self->shards.count == 0 || (self->plan->exchange.is_whole && self->shards.count > 1))
         goto done;
     if (parts->scans.count == 0)
@@ -222,8 +257,7 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
     if (st == OK && self->end_shard == self->first_shard + 1)
         TRY(self->ops->steer(query->ctx, query->env->snapshot, self->shards.sets[self->first_shard],
                              &is_near));
-    /* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
-    if (is_near || (query->env->snapshot->observer && self->plan->exchange.keys.count))
+    if (is_near || widens_reads(query, self))
         goto done;
     if (st == OK)
         st = encode_common(query, self);
@@ -322,9 +356,6 @@ static Gather *gather_new(Query *query, const Plan *plan, ExecCounter *counter)
                      .plan = plan,
                      .ops = query->env->snapshot->remote->ops->fragments,
                      .counter = counter};
-    fragment_find_parts(query->scope, plan->children[0], &self->parts);
-    if (self->parts.scans.count == 0)
-        array_push(query->scope, &self->parts.relations, plan->exchange.table->relation_id);
     return self;
 }
 
@@ -409,11 +440,29 @@ done:
 
 // --- the step -----------------------------------------------------------------------------------
 
+static Status close_scope(Query *query UNUSED, void *scope)
+{
+    scope_close(scope);
+    return OK;
+}
+
+/* Puts the steps that were added behind the gather's own, so that a producer can pause in them. The
+   fragments pause too, once their queues are full. */
+static void run_added_later(Query *query, const Gather *self, Scope *scope)
+{
+    query_add_step(query, close_scope, scope);
+    *query->steps_end = self->step->next;
+    self->step->next = query->steps;
+}
+
 /* The query's list of steps is lent to those that are built now. */
 static Status gather_run(Query *query, void *arg)
 {
     Status st = OK;
     Gather *self = arg;
+
+    if (limit_is_reached(self->to)) /* by an earlier arm of a union */
+        return OK;
     Scope *scope = scope_open(query->scope, "fragment");
     Step *steps = query->steps, **steps_end = query->steps_end;
     ExecCounter *counted = query->counted;
@@ -426,10 +475,17 @@ static Status gather_run(Query *query, void *arg)
     if (is_remote) {
         TRY(start(query, scope, self));
         pipeline_add(query, &self->source, self->to);
+    } else if (self->fragment && self->shards.count == 0) {
+        TRY(build_plan(query, fragment_gather_partitions(query->scope, self->fragment), self->to));
     } else {
         TRY(build_plan(query, self->plan->children[0], self->to));
     }
-    TRY(run_added(query));
+    if (query->producer && producer_rows_wanted(self->to)) {
+        run_added_later(query, self, scope);
+        scope = NULL;
+    } else {
+        TRY(run_added(query));
+    }
 done:
     query->steps = steps;
     query->steps_end = steps_end;
@@ -447,6 +503,8 @@ Status build_exchange(Query *query, const Plan *plan, Stage *to)
     Gather *self = gather_new(query, plan, query->counted);
     self->to = to;
     self->may_end_early = query->below_limit;
+    Step **link = query->steps_end;
     query_add_step(query, gather_run, self);
+    self->step = *link;
     return OK;
 }

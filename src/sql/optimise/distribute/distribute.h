@@ -8,6 +8,9 @@
 #include "catalog/table_shards.h"
 #include "sql/optimise/optimise_int.h"
 
+/* A range that the coordinator looks up costs a round trip, as much as this many rows. */
+#define ROUND_TRIP_ROWS 100.0
+
 /* Where the rows of a plan are. */
 typedef struct Spread {
     const Table *table; /* on its shards; NULL: on the coordinator */
@@ -24,6 +27,10 @@ void distribute(Optimiser *o, Plan **slot);
 void distribute_to_one_shard(Optimiser *o, Plan **slot);
 Spread distribute_plan(Optimiser *o, Plan **slot);
 void distribute_gather(Optimiser *o, Plan **slot, const Spread *spread);
+/* For a plan that is part of a fragment as it is: the subqueries of all its nodes. */
+void distribute_all_subqueries(Optimiser *o, Plan *plan);
+/* The spread of a union of partitions that is worth one fragment; none for any other plan. */
+Spread distribute_partitions(Optimiser *o, Plan *plan);
 /* Whether the node's own expressions can run on a data node. */
 bool distribute_can_ship(Plan *plan);
 /* The spread of a scan that can run on the shards, whatever its size. */
@@ -55,6 +62,8 @@ bool distribute_is_grouped(const Spread *spread, const ExprList *exprs);
 Spread distribute_renamed(Optimiser *o, const Spread *below, const Plan *plan,
                           const ExprList *exprs);
 
+/* For how many first rows to plan, if the reader is likely to stop after `rows`; 0: for all. */
+uint32_t distribute_first_rows(const Optimiser *o, const Plan *plan, uint32_t rows);
 /* Whether the statement reaches a shard. */
 bool distribute_is_needed(const Optimiser *o);
 
