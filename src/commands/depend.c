@@ -865,10 +865,16 @@ static Status drop_all(DropSet *set)
 {
     Status st = OK;
     Ddl *d = set->d;
-    uint32_t known_count = set->items.count;
 
-    for (uint32_t i = 0; i < known_count; i++)
-        TRY(await_users(set, &set->items.data[i]));
+    /* Partitions at all levels are listed first, so that none of them counts as a dependent. */
+    for (uint32_t i = 0; i < set->items.count; i++) {
+        DropItem item = set->items.data[i];
+
+        TRY(await_users(set, &item));
+        if (item.object->kind == OBJECT_TABLE && (item.named || item.unasked))
+            TRY(add_partitions(set, item.object->oid, NULL));
+    }
+    uint32_t known_count = set->items.count;
     for (uint32_t i = 0; i < set->items.count; i++) {
         if (i >= known_count)
             TRY(await_users(set, &set->items.data[i]));
