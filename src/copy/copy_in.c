@@ -384,7 +384,7 @@ static Status fail_after_held(CopyIn *copy, Status failure)
 {
     Ctx later;
 
-    if (failure == E_QUERY_CANCELED || failure == STATUS_MOVE || failure == STATUS_LOCK_WAIT)
+    if (failure == E_QUERY_CANCELED || failure == STATUS_MOVE)
         return failure;
     ctx_init(&later);
     error_adopt(&later, copy->ctx);

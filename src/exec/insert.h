@@ -28,7 +28,7 @@ void inserter_hold_rows(Inserter *inserter, const uint32_t *position);
    each attempt of a row, and otherwise after the last one and before any error is reported. *failed
    is the position of a row that fails. */
 Status inserter_write_held(Ctx *ctx, Inserter *inserter, bool if_due, uint32_t *failed);
-/* After the last batch: foreign keys. May be called again after STATUS_LOCK_WAIT. */
+/* After the last batch: foreign keys. It cannot be repeated after STATUS_LOCK_WAIT. */
 Status inserter_finish(Ctx *ctx, Inserter *inserter);
 /* The same without foreign keys: the rows are where later statements look for them. */
 Status inserter_end_load(Ctx *ctx, Inserter *inserter);
