@@ -43,7 +43,7 @@ static Plan *copy_with_limit(Scope *scope, const Plan *plan, Expr *limit, bool i
     *copy = *plan;
     if (is_cut)
         copy->sort.limit = limit;
-    const NearestPlan *search = plan->kind == PLAN_SCAN ? scan_nearest(&plan->scan) : NULL;
+    const NearestPlan *search = plan->kind == PLAN_SCAN ? scan_neighbours(&plan->scan) : NULL;
     if (search && nearest_limit_is_open(search->count)) {
         TermPlan *terms = scope_new(scope, TermPlan);
         *terms = *plan->scan.terms;

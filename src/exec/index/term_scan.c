@@ -4,11 +4,14 @@
 // filters. If the search is not selective, the table scan that it wraps runs instead.
 #include "exec/index/term_search.h"
 #include "exec/scan.h"
+#include "sql/plan/nearest.h"
 
 #define MORSEL_ROWS      512
 /* A table scan is cheaper than fetching more than this share of the rows, or this many. */
 #define CANDIDATES_SHARE 0.125
 #define CANDIDATES_MIN   4096
+/* A sweep has fetched its rows by the time that it gives up, so it does that sooner. */
+#define SWEEP_SHARE      0.05
 
 typedef struct TermScan {
     Source source;
@@ -40,13 +43,21 @@ static uint32_t candidates_limit(const ScanPlan *scan)
                : (uint32_t)MIN(MAX(scan->rows_read * CANDIDATES_SHARE, CANDIDATES_MIN), INT32_MAX);
 }
 
+static uint32_t sweep_limit(const ScanPlan *scan)
+{
+    return (uint32_t)MIN(MAX(scan->rows_read * SWEEP_SHARE, CANDIDATES_MIN), INT32_MAX);
+}
+
 static Status prepare(Query *query, Source *source, uint32_t *morsels)
 {
     TermScan *self = (TermScan *)source;
     const ScanPlan *scan = &self->table->plan->scan;
-    Status st =
-        term_search_run(query, self->table->plan, candidates_limit(scan), &self->candidates);
+    Status st;
 
+    if (scan_sweep(scan))
+        st = point_sweep_run(query, self->table, sweep_limit(scan), &self->candidates);
+    else
+        st = term_search_run(query, self->table->plan, candidates_limit(scan), &self->candidates);
     if (st != OK)
         return st;
     if (self->candidates.overflow) {

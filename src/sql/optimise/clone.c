@@ -4,8 +4,8 @@
 // is part of its expression: where a column is replaced that it takes from outside, its plan is
 // changed too, in a copy.
 #include "sql/optimise/optimise_int.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/recheck.h"
-#include "sql/plan/term_plan.h"
 
 ColumnId column_new(Optimiser *o)
 {
@@ -136,6 +136,8 @@ static TermPlan *copy_terms(Optimiser *o, const TermPlan *terms)
         copy->bounds = copy_array(o, terms->bounds, sizeof *terms->bounds);
         copy_bounds(o, copy->bounds);
     }
+    if (terms->nearest)
+        copy->nearest = copy_array(o, terms->nearest, sizeof *terms->nearest);
     memset(&copy->parts, 0, sizeof copy->parts);
     for (uint32_t i = 0; i < terms->parts.count; i++)
         array_push(o->scope, &copy->parts, copy_terms(o, terms->parts.data[i]));

@@ -3,7 +3,8 @@
 // Nearest-neighbour search in plans. A scan with a NearestPlan may leave out all but the `count`
 // nearest rows that pass its filters, and the top-N sort above it ranks the rest exactly. If a join
 // or filter lies between the two, a second sort, the cut, stands directly above the scan. Its limit
-// is open, and the executor raises it until the upper sort has enough rows. Any thread.
+// is open, and the executor raises it until the upper sort has enough rows. The index is a vector
+// index, or an inverted one on points. Any thread.
 #ifndef DBASPOT_SQL_PLAN_NEAREST_H
 #define DBASPOT_SQL_PLAN_NEAREST_H
 
@@ -22,11 +23,29 @@ typedef struct NearestPlan {
     bool wants_ties;  /* further sort keys choose among rows with equal vectors */
     Expr *count;      /* bigint; NULL as a value: all rows */
     Expr *distance;   /* only for EXPLAIN; may be NULL */
+    Expr *point;      /* of a sweep: the indexed value, over the scan's columns; else NULL */
 } NearestPlan;
 
-static inline NearestPlan *scan_nearest(const ScanPlan *scan)
+/* The search of either kind; NULL: there is none. */
+static inline NearestPlan *scan_neighbours(const ScanPlan *scan)
 {
     return scan->terms ? scan->terms->nearest : NULL;
+}
+
+/* A search through a vector index, which may miss rows. */
+static inline NearestPlan *scan_nearest(const ScanPlan *scan)
+{
+    NearestPlan *search = scan_neighbours(scan);
+
+    return search && search->point == NULL ? search : NULL;
+}
+
+/* A search through an index on points. It is exact, and keeps all ties. */
+static inline NearestPlan *scan_sweep(const ScanPlan *scan)
+{
+    NearestPlan *search = scan_neighbours(scan);
+
+    return search && search->point ? search : NULL;
 }
 
 /* The open limit of a cut. Unless the executor replaces it, it is NULL, which keeps all rows. */

@@ -133,6 +133,8 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
     switch (plan->kind) {
     case PLAN_SCAN:
         each_in_list(&plan->scan.filters, visit, arg);
+        if (scan_sweep(&plan->scan))
+            visit(arg, &scan_sweep(&plan->scan)->point);
         plan_each_bound(&plan->scan, visit, arg);
         plan_each_guard(&plan->scan, visit, arg);
         break;

@@ -475,9 +475,9 @@ static void print_scan(PlanPrinter *p, const Plan *plan, ExplainNode *parent, co
         array_push(p->scope, &node->indexes, index->object.name);
     print_bounds(p, scan, node, "Index Cond");
     print_branches(p, scan, node);
-    if (scan_nearest(scan) && scan_nearest(scan)->distance)
+    if (scan_neighbours(scan) && scan_neighbours(scan)->distance)
         print_condition(p, node, "Order By",
-                        &(ExprList){.data = &scan_nearest(scan)->distance, .count = 1});
+                        &(ExprList){.data = &scan_neighbours(scan)->distance, .count = 1});
     print_tiers(p, plan, node);
     print_filter(p, node, &scan->filters, above);
 }

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "catalog/row_stamp.h"
 #include "sql/plan/expr_cancel.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/plan.h"
 
 /* What an expression may see: up to two lists of columns one behind the other, and, by id only, the
@@ -155,6 +156,8 @@ static void resolve_join(Resolver *r, Plan *plan)
 static void resolve_scan(Resolver *r, Plan *plan, const Visible *index)
 {
     resolve_list(r, &plan->scan.filters, view_of(plan));
+    if (scan_sweep(&plan->scan))
+        resolve_expr(r, &scan_sweep(&plan->scan)->point);
     r->view = index ? *index : (Visible){0};
     plan_each_bound(&plan->scan, resolve_expr, r);
     r->view = (Visible){0};

@@ -141,7 +141,7 @@ static void lift_filters(Optimiser *o, Plan **slot)
 
     while (kept < filters->count && expr_is_shippable(filters->data[kept]))
         kept++;
-    if (kept == filters->count)
+    if (kept == filters->count || scan_sweep(&(*slot)->scan)) /* a sweep runs on the coordinator */
         return;
     if (scan_nearest(&(*slot)->scan)) /* its candidates might all fail above it */
         (*slot)->scan.terms = NULL;

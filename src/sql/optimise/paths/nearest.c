@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Follows the first key of each top-N sort down to a scan whose table has a vector index for it.
-// The sort stays, so the plan is right whether or not the executor finds graphs. A scan that
-// another index makes selective is left exact. See sql/plan/nearest.h.
+// Follows the first key of each top-N sort down to a scan whose table has a vector index for it,
+// or an index on points. The sort stays, so the plan is right whether or not the executor uses the
+// index. A scan that another index makes selective is left alone. See sql/plan/nearest.h.
 #include "sql/optimise/paths/nearest.h"
 
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/early.h"
+#include "sql/optimise/paths/paths.h"
 #include "sql/plan/nearest.h"
+
+#include <math.h>
 
 #define IVFFLAT_LISTS_DEFAULT 100
 #define COST_SEARCH           300.0
+#define COST_DISTANCE         0.1 /* of a row in a top-N sort by the distance of points */
 /* So few rows are cheaper to find through the indexes of the filters. */
 #define SELECTIVE_ROWS        2000.0
 /* A cut does not pay if fewer of the scan's rows get through the joins above it. */
@@ -23,17 +27,32 @@ typedef struct Wanted {
     double rows;
     double input_rows; /* of the sort */
     bool has_ties;     /* further sort keys follow */
+    bool is_cut;       /* a sort by this key alone will choose among the rows */
 } Wanted;
 
-static bool has_vector_index(const Plan *plan)
+static bool holds_points(const Index *index, uint32_t column)
+{
+    return index_is_inverted(index) && index_opclass(index, column)->type == OID_POINT;
+}
+
+static bool serves_distances(const Index *index)
+{
+    bool serves = index_methods[index->method].nearest;
+
+    for (uint32_t i = 0; !serves && i < index->columns_count; i++)
+        serves = holds_points(index, i);
+    return serves;
+}
+
+static bool has_distance_index(const Plan *plan)
 {
     if (plan == NULL)
         return false;
     for (uint32_t i = 0; plan->kind == PLAN_SCAN && i < plan->scan.table->indexes_count; i++) {
-        if (index_methods[plan->scan.table->indexes[i]->method].nearest)
+        if (serves_distances(plan->scan.table->indexes[i]))
             return true;
     }
-    return has_vector_index(plan->children[0]) || has_vector_index(plan->children[1]);
+    return has_distance_index(plan->children[0]) || has_distance_index(plan->children[1]);
 }
 
 static Wanted wanted_below(Optimiser *o, Wanted wanted, const Plan *plan, int child)
@@ -59,15 +78,18 @@ static void pass_saving(Plan *plan, double saved)
 
 /* The other side of the index's distance, if that is the key; else NULL. It goes by the operator's
    function, since the binder reuses an equal call from the select list as the sort key. */
-static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, const Expr *key)
+static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, uint32_t column,
+                           const Expr *key)
 {
-    const OpClass *opclass = index_opclass(index, 0);
-    const char *name = str_to_c(o->scope, str_trim(str_from(opclass->terms->operators)));
+    const OpClass *opclass = index_opclass(index, column);
+    const char *name = holds_points(index, column)
+                           ? "<->"
+                           : str_to_c(o->scope, str_trim(str_from(opclass->terms->operators)));
 
     if (key->kind != EXPR_FUNC ||
         key->func.info != operator_exact(name, opclass->type, opclass->type)->func)
         return NULL;
-    const Expr *indexed = index_column_expr(o, scan, index, 0);
+    const Expr *indexed = index_column_expr(o, scan, index, column);
     IdSet own = idset_of_plan(o->scope, scan);
     for (int side = 0; indexed && side < 2; side++) {
         Expr *operand = key->args[!side];
@@ -90,33 +112,85 @@ static bool scan_may_search(const Optimiser *o, const Plan *plan)
            !scan->branches.count;
 }
 
-static bool use_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
+/* Gives the scan a search by that column of the index. NULL if it does not serve the key. */
+static NearestPlan *add_search(Optimiser *o, Plan *plan, const Index *index, uint32_t column,
+                               Wanted wanted)
 {
     ScanPlan *scan = &plan->scan;
-    AnnSpec spec;
-
-    if (!vector_index_spec(o->scope, scan->table, index, &spec))
-        return false;
     ExprList predicate = index->predicate_sql.len ? index_predicate(o, plan, index) : (ExprList){0};
-    Expr *operand = match_operand(o, plan, index, wanted.key);
+    Expr *operand = match_operand(o, plan, index, column, wanted.key);
+
     if (!operand || !conjuncts_imply(&scan->filters, &predicate))
-        return false;
+        return NULL;
     TermPlan *terms = scope_new(o->scope, TermPlan);
     *terms = (TermPlan){.index = index,
+                        .column = column,
                         .operand = expr_copy(o->scope, operand),
                         .nearest = scope_new(o->scope, NearestPlan)};
-    *terms->nearest = (NearestPlan){.spec = spec,
-                                    .wants_ties = wanted.has_ties,
+    *terms->nearest = (NearestPlan){.wants_ties = wanted.has_ties,
                                     .is_forced = paths_are_forced(o),
                                     .count = expr_copy(o->scope, wanted.count),
                                     .distance = expr_copy(o->scope, wanted.key)};
     if (expr_has_subquery(operand)) /* the sort's key shows its plan */
         terms->nearest->distance = NULL;
-    if (index->method == METHOD_IVFFLAT)
-        terms->nearest->lists = vector_index_option(index->options, "lists", IVFFLAT_LISTS_DEFAULT);
     scan->terms = terms;
     scan->branches = (ScanBranches){0};
+    return terms->nearest;
+}
+
+static bool use_vector_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
+{
+    AnnSpec spec;
+
+    if (!vector_index_spec(o->scope, plan->scan.table, index, &spec))
+        return false;
+    NearestPlan *search = add_search(o, plan, index, 0, wanted);
+    if (search == NULL)
+        return false;
+    search->spec = spec;
+    if (index->method == METHOD_IVFFLAT)
+        search->lists = vector_index_option(index->options, "lists", IVFFLAT_LISTS_DEFAULT);
     return true;
+}
+
+/* A sweep fetches all rows in a strip that is as wide as the circle around the wanted ones. */
+static double sweep_cost(Optimiser *o, const Plan *plan, Wanted wanted)
+{
+    const Table *table = plan->scan.table;
+    double strip = table_size(o, table)->rows * sqrt(wanted.rows / MAX(plan->rows_estimate, 1));
+    double each = access_lookup_cost(o, plan);
+
+    if (relation_is_sharded(table->relation_id))
+        each += 2 * COST_REMOTE_ROW;
+    return strip * each;
+}
+
+static bool sweep_pays(Optimiser *o, const Plan *plan, Wanted wanted)
+{
+    return sweep_cost(o, plan, wanted) < plan->cost + plan->rows_estimate * COST_DISTANCE;
+}
+
+static bool use_point_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
+{
+    /* A cut drops some of the ties that further sort keys choose from. */
+    if (plan->scan.method != SCAN_FULL || (wanted.is_cut && wanted.has_ties) ||
+        !index_is_readable(index) || !(paths_are_forced(o) || sweep_pays(o, plan, wanted)))
+        return false;
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        NearestPlan *search = holds_points(index, i) ? add_search(o, plan, index, i, wanted) : NULL;
+        if (search) {
+            search->point = index_column_expr(o, plan, index, i);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool use_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
+{
+    if (index_methods[index->method].nearest)
+        return use_vector_index(o, plan, index, wanted);
+    return serves_distances(index) && use_point_index(o, plan, index, wanted);
 }
 
 /* Through nodes that drop no row. Returns whether some scan now searches; adds to *saved. */
@@ -128,7 +202,8 @@ static bool search_below(Optimiser *o, Plan *plan, Wanted wanted, double *saved)
     if (plan->kind == PLAN_SCAN && scan_may_search(o, plan)) {
         for (uint32_t i = 0; !found && i < plan->scan.table->indexes_count; i++)
             found = use_index(o, plan, plan->scan.table->indexes[i], wanted);
-        below = found ? MAX(plan->cost - COST_SEARCH, 0) : 0;
+        double cost = scan_sweep(&plan->scan) ? sweep_cost(o, plan, wanted) : COST_SEARCH;
+        below = found ? MAX(plan->cost - cost, 0) : 0;
     } else if (is_union || (plan->kind == PLAN_PROJECT && !plan_is_volatile(plan))) {
         for (int i = 0; i <= is_union; i++)
             found |= search_below(o, plan->children[i], wanted_below(o, wanted, plan, i), &below);
@@ -204,6 +279,7 @@ static void choose_for_sort(Optimiser *o, Plan *sort)
         sort->cost = input->cost + input->rows_estimate * COST_TOP_ROW;
     } else if (!plan_is_volatile(sort)) {
         wanted.count = nearest_open_limit(o->scope);
+        wanted.is_cut = true;
         cut_below(o, input, wanted);
     }
 }
@@ -226,6 +302,6 @@ static double choose_each(Optimiser *o, Plan *plan)
 
 void nearest_choose(Optimiser *o, Plan *plan)
 {
-    if (!paths_are_off(o) && !o->env->planner.as_written && has_vector_index(plan))
+    if (!paths_are_off(o) && !o->env->planner.as_written && has_distance_index(plan))
         choose_each(o, plan);
 }

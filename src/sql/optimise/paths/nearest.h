@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses vector indexes for ORDER BY distance LIMIT n, also below joins and filters.
+// Chooses vector and point indexes for ORDER BY distance LIMIT n, also below joins and filters.
 // One thread.
 #ifndef DBASPOT_SQL_OPTIMISE_PATHS_NEAREST_H
 #define DBASPOT_SQL_OPTIMISE_PATHS_NEAREST_H
