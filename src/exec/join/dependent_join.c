@@ -216,9 +216,12 @@ static const StageOps dependent_ops = {
 Status build_dependent_join(Query *query, const Plan *plan, Stage *to)
 {
     DependentJoin *self = scope_new(query->scope, DependentJoin);
+    LimitedLookup lookup;
 
     if (plan->join.type == JOIN_RIGHT || plan->join.type == JOIN_FULL)
         return error_raise(query->ctx, E_INTERNAL, "a dependent join keeps its right side");
+    if (join_find_limited_lookup(query, plan, to, &lookup))
+        return build_limited_lookup(query, plan, lookup, to);
     self->plan = plan;
     self->condition = join_condition(query->scope, plan);
     self->is_paced =

@@ -20,6 +20,7 @@ typedef struct IndexJoin {
     const Plan *plan;
     const Plan *scan; /* the right side */
     const Snapshot *snapshot;
+    uint32_t rows_max; /* of a LimitedLookup; else 0 */
     /* With a fallback: the hash join that takes the left rows beyond the first `lookups_max`. */
     Stage *hash_sink;
     uint64_t lookups_max;
@@ -47,7 +48,8 @@ static Status index_open(Worker *worker, Stage *stage, void **out)
     IndexJoin *self = (IndexJoin *)stage;
     IndexState *state = scope_new(worker->scope, IndexState);
     const ScanPlan *scan = &self->scan->scan;
-    const ExprList *conditions = &self->plan->join.residual;
+    const JoinPlan *join = &self->plan->join;
+    const ExprList *conditions = self->rows_max ? &join->conditions : &join->residual;
     Visible left = visible_of(self->plan->children[0]), both = join_visible(self->plan);
     Visible right = visible_of(self->scan);
 
@@ -67,17 +69,21 @@ done:
     return st;
 }
 
-/* For EXPLAIN ANALYZE: the scan below is not a node of its own here. */
+/* For EXPLAIN ANALYZE: the nodes of the right side do not run on their own here. */
 static void count_scan(const IndexState *state, uint64_t rows, uint64_t loops)
 {
     ExecCounters *counters = state->worker->query->env->counters;
-    uint32_t node = state->self->scan->node_id;
 
     scan_count_usage(state->worker->query, &state->self->scan->scan, loops, rows);
-    if (counters == NULL || node >= counters->count)
+    if (counters == NULL)
         return;
-    atomic_fetch_add_explicit(&counters->nodes[node].rows, rows, memory_order_relaxed);
-    atomic_fetch_add_explicit(&counters->nodes[node].loops, loops, memory_order_relaxed);
+    for (const Plan *node = state->self->plan->children[1]; node; node = node->children[0]) {
+        if (node->node_id >= counters->count)
+            continue;
+        atomic_fetch_add_explicit(&counters->nodes[node->node_id].rows, rows, memory_order_relaxed);
+        atomic_fetch_add_explicit(&counters->nodes[node->node_id].loops, loops,
+                                  memory_order_relaxed);
+    }
 }
 
 // --- pairs --------------------------------------------------------------------------------------
@@ -227,6 +233,15 @@ done:
     return st;
 }
 
+/* The same where only the first rows are wanted. */
+static Status add_first(IndexState *state, const Batch *in)
+{
+    uint32_t rows_max = state->self->rows_max;
+    Status st = key_cursor_next(state->cursor, state->scope, rows_max, &state->keys);
+
+    return st == OK && state->keys.count + rows_max > BATCH_ROWS_MAX ? flush(state, in) : st;
+}
+
 static Status look_up(Worker *worker, Stage *stage, IndexState *state, const Batch *in)
 {
     Status st = OK;
@@ -243,7 +258,10 @@ static Status look_up(Worker *worker, Stage *stage, IndexState *state, const Bat
     TRY(key_cursor_eval(state->cursor, in));
     for (uint32_t row = 0; row < in->rows_count && room; row++) {
         TRY(key_cursor_seek(state->cursor, row));
-        TRY(left_only ? add_until_match(state, in, row) : add_all(state, in, &room));
+        if (state->self->rows_max)
+            TRY(add_first(state, in));
+        else
+            TRY(left_only ? add_until_match(state, in, row) : add_all(state, in, &room));
     }
     TRY(flush(state, in));
     if (room && left_only)
@@ -300,4 +318,19 @@ Status build_index_join(Query *query, const Plan *plan, Stage *to)
         return st;
     return hash_join_add_probe(query, self->hash_sink,
                                join_trim_columns(query, fallback->join, plan, to));
+}
+
+Status build_limited_lookup(Query *query, const Plan *plan, LimitedLookup lookup, Stage *to)
+{
+    IndexJoin *self = scope_new(query->scope, IndexJoin);
+    Status st = scan_check_indexes(query, &lookup.scan->scan);
+
+    if (st != OK)
+        return st;
+    self->plan = plan;
+    self->scan = lookup.scan;
+    self->snapshot = scan_snapshot(query, lookup.scan);
+    self->rows_max = lookup.rows_max;
+    return build_plan(query, plan->children[0],
+                      stage_init(query, &self->stage, &index_ops, to, false));
 }

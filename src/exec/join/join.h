@@ -37,4 +37,15 @@ Stage *join_trim_columns(Query *query, const Plan *join, const Plan *plan, Stage
 /* 21000: a scalar subquery gave two rows. */
 Status join_single_violation(Ctx *ctx);
 
+/* The right side of a dependent join, as the first rows of a key range for each left row. */
+typedef struct LimitedLookup {
+    const Plan *scan; /* as below an index join */
+    uint32_t rows_max;
+} LimitedLookup;
+
+/* limited_lookup.c: false unless the dependent join can run that way. */
+bool join_find_limited_lookup(Query *query, const Plan *plan, const Stage *to, LimitedLookup *out);
+/* index_join.c */
+Status build_limited_lookup(Query *query, const Plan *plan, LimitedLookup lookup, Stage *to);
+
 #endif
