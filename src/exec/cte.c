@@ -2,12 +2,13 @@
 //
 // Common table expressions: computed once, and read by any number of references. Most are complete
 // before the first reference reads. One is computed as its readers go if a row that nobody reads
-// would have an effect, or if it may have no end.
+// would have an effect, if it may have no end, or if a subquery wants only its first rows.
 #include "exec/cte.h"
 
 #include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"
+#include "exec/fast_paths.h"
 #include "exec/join/invariant.h"
 #include "sql/plan/traits.h"
 
@@ -35,6 +36,7 @@ typedef struct ReaderSearch {
     bool in_subquery;                 /* it may not run at all */
     bool any_stops;                   /* a reader of any common table expression may stop */
     bool is_read, stops, may_not_run; /* a reader of this one */
+    uint32_t readers;                 /* of this one */
     bool reads_on_demand;             /* a reader of one that is known to be computed on demand */
 } ReaderSearch;
 
@@ -65,6 +67,7 @@ static void note_reader(ReaderSearch *search, uint32_t id)
     const CteSlot *slot = find_cte(search->query, id);
 
     search->is_read |= id == search->id;
+    search->readers += id == search->id;
     search->any_stops |= search->may_stop;
     search->stops |= id == search->id && search->may_stop;
     search->may_not_run |= id == search->id && search->in_subquery;
@@ -138,6 +141,28 @@ static bool is_computed_on_demand(const Query *query, const Plan *plan, const St
            plan_traits(definition).is_recursive;
 }
 
+static const Plan *first_source(const Plan *plan)
+{
+    while (plan->children[0])
+        plan = plan->children[0];
+    return plan;
+}
+
+/* Whether a subquery, which runs in one thread anyway, may want only the first rows. The only
+   reader must run once: one that is repeated could not hash rows that are still being computed. */
+static bool subquery_stops_early(const Query *query, const Plan *plan, const Stage *to)
+{
+    const Plan *source = first_source(plan->children[1]);
+    ReaderSearch search = {
+        .query = query, .id = plan->cte.id, .may_stop = pace_may_end_early(query, to)};
+
+    if (query->outer == NULL || query->producer || !query_has_fast_paths(query) ||
+        source->kind != PLAN_CTE_REF || source->cte.id != plan->cte.id)
+        return false;
+    search_plan(&search, plan->children[1]);
+    return search.stops && search.readers == 1 && !plan_is_volatile(plan);
+}
+
 Status build_cte(Query *query, const Plan *plan, Stage *to)
 {
     Status st = OK;
@@ -161,6 +186,9 @@ Status build_cte(Query *query, const Plan *plan, Stage *to)
         TRY(producer_new_part(query, query->scope, definition, row_store_sink(slot->rows),
                               &slot->producer));
         query->workers_max = 1; /* a subquery in any worker could be a reader */
+    } else if (subquery_stops_early(query, plan, to)) {
+        TRY(producer_new_pure_part(query, definition, row_store_sink(slot->rows), &slot->producer));
+        query->workers_max = 1;
     } else {
         query->reads_tables = true; /* its readers cannot run ahead of this step */
         TRY(build_plan(query, definition, store_stage_new(query, slot->rows)));

@@ -64,13 +64,12 @@ Status producer_new_built(Query *query, Status (*build)(Query *query, void *arg,
     return st;
 }
 
-Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink sink,
-                         Producer **out)
+static Status new_part(Query *parent, Scope *scope, const ExecEnv *env, const Plan *plan,
+                       ExecSink sink, Producer **out)
 {
     Status st = OK;
     Producer *whole = parent->producer;
-    Query *query = query_new(parent->ctx, scope, env_without_later_writes(scope, parent->env),
-                             parent, parent->outer);
+    Query *query = query_new(parent->ctx, scope, env, parent, parent->outer);
 
     query->depth = parent->depth; /* it is no subquery */
     query->counted = parent->counted;
@@ -82,6 +81,17 @@ Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink
     }
 done:
     return st;
+}
+
+Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink sink,
+                         Producer **out)
+{
+    return new_part(parent, scope, env_without_later_writes(scope, parent->env), plan, sink, out);
+}
+
+Status producer_new_pure_part(Query *parent, const Plan *plan, ExecSink sink, Producer **out)
+{
+    return new_part(parent, parent->scope, parent->env, plan, sink, out);
 }
 
 Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, const Plan *plan,

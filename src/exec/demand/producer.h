@@ -15,6 +15,9 @@ Status producer_new(Query *query, const Plan *plan, ExecSink sink, Producer **ou
    not see what the statement writes. */
 Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink sink,
                          Producer **out);
+/* The same where nothing is written while `parent` runs. It keeps the parent's environment, and so
+   shares the invariants of the queries around it. */
+Status producer_new_pure_part(Query *parent, const Plan *plan, ExecSink sink, Producer **out);
 /* The same for a subquery of the worker's query, which has `row` as its innermost outer row. */
 Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, const Plan *plan,
                            ExecSink sink, Producer **out);

@@ -191,6 +191,7 @@ static Status attempt_if_due(Query *query, Invariant *self)
 
 typedef struct Meter {
     Invariant *invariant;
+    const Query *query; /* NULL unless the meter is running */
     uint64_t rows_before;
 } Meter;
 
@@ -205,15 +206,25 @@ static uint64_t rows_read_by(const Query *query)
 
 static Status start_meter(Query *query, void *arg)
 {
-    ((Meter *)arg)->rows_before = rows_read_by(query);
+    Meter *meter = arg;
+
+    meter->query = query;
+    meter->rows_before = rows_read_by(query);
     return OK;
 }
 
-static Status stop_meter(Query *query, void *arg)
+static void read_meter(void *arg)
 {
-    const Meter *meter = arg;
+    Meter *meter = arg;
 
-    meter->invariant->rows_read += rows_read_by(query) - meter->rows_before;
+    if (meter->query)
+        meter->invariant->rows_read += rows_read_by(meter->query) - meter->rows_before;
+    meter->query = NULL;
+}
+
+static Status stop_meter(Query *query UNUSED, void *meter)
+{
+    read_meter(meter);
     return OK;
 }
 
@@ -222,6 +233,8 @@ static Status build_metered(Query *query, Invariant *self, Stage *to)
     Meter *meter = scope_new(query->scope, Meter);
 
     meter->invariant = self;
+    if (query->producer) /* its reader may leave it before the last step */
+        scope_defer(query->scope, read_meter, meter);
     query_add_step(query, start_meter, meter);
     Status st = build_node(query, self->fallback->node, to);
     query_add_step(query, stop_meter, meter);
