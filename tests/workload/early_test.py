@@ -35,6 +35,11 @@ DO $$ BEGIN FOR i IN 0..{PARTITIONS - 1} LOOP EXECUTE format('CREATE TABLE part%
     FOR VALUES WITH (MODULUS {PARTITIONS}, REMAINDER %s)', i, i); END LOOP; END $$;
 INSERT INTO part SELECT id, at FROM event;
 CREATE INDEX ON part (at);
+CREATE TABLE place AS SELECT id, point(at, id * 104729::bigint % 100019) AS p FROM event;
+CREATE INDEX ON place USING gist (p);
+CREATE TABLE note AS SELECT id, at, CASE WHEN id % 2 = 0 THEN 0 ELSE id % 1000 END AS owner FROM event;
+CREATE INDEX ON note (at);
+CREATE INDEX ON note (owner);
 CREATE SEQUENCE calls;
 CREATE FUNCTION counted(int) RETURNS int LANGUAGE plpgsql STABLE
     AS 'BEGIN RETURN $1 + 0 * nextval(''calls''); END';
@@ -42,7 +47,9 @@ CREATE FUNCTION seen(int) RETURNS boolean LANGUAGE plpgsql STABLE COST 1
     AS 'BEGIN RETURN nextval(''calls'') > 0; END';
 CREATE VIEW priced AS SELECT *, counted(id) AS price FROM event;
 CREATE ROLE tenant;
-GRANT ALL ON event, tiny, calls TO tenant;
+GRANT ALL ON event, tiny, note, calls TO tenant;
+ALTER TABLE note ENABLE ROW LEVEL SECURITY;
+CREATE POLICY largest ON note USING (owner = 0 AND seen(id));
 ALTER TABLE event ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON event USING (kind = current_setting('app.kind')::int);
 SET app.kind = 1;
@@ -82,6 +89,12 @@ CALLS = [
     ("SELECT (WITH p AS MATERIALIZED (SELECT price FROM priced) SELECT count(*) FROM p WHERE price > tiny.id)"
      " + (WITH p AS MATERIALIZED (SELECT price FROM priced) SELECT price FROM p WHERE price > tiny.id LIMIT 1)"
      " FROM tiny WHERE id < 50", 6 * ROWS),
+    ("SELECT (WITH e AS MATERIALIZED (SELECT n FROM event WHERE seen(id) AND kind = tiny.id % 5)"
+     " SELECT n FROM e WHERE n > tiny.id LIMIT 1) FROM tiny WHERE id < 10", ROWS // 5),
+    ("SELECT (SELECT max(at) FROM event WHERE seen(id) AND n % 3 = tiny.id) FROM tiny WHERE id < 3", 10000),
+    ("SELECT id FROM place WHERE seen(id) ORDER BY p <-> point(5e4, 5e4) LIMIT 5", 2000),
+    ("SET LOCAL ROLE tenant; SELECT min(at), max(at) FROM note", 2000),
+    ("SET LOCAL ROLE tenant; SELECT id FROM note WHERE id % 10 = 0 ORDER BY at LIMIT 20", 5000),
 ]
 
 

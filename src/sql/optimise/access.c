@@ -295,6 +295,27 @@ void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const Acc
     scan->cost = path->cost;
 }
 
+Plan *access_adaptive_copy(Optimiser *o, const Plan *scan)
+{
+    const ExprList *conjuncts = &scan->scan.filters;
+    AccessPath path;
+
+    if (scan->scan.method != SCAN_METHOD_NONE)
+        return NULL;
+    access_choose(o, scan, conjuncts, &path);
+    if (path.method != SCAN_INDEX || path.unique ||
+        access_is_covered(scan, path.index, &o->referenced))
+        return NULL;
+    Plan *copy = plan_copy(o, scan);
+    path = (AccessPath){.method = SCAN_FULL,
+                        .used = scope_new_array(o->scope, bool, conjuncts->count + 1),
+                        .rows = table_size(o, scan->scan.table)->rows,
+                        .cost = scan->cost};
+    access_apply(o, copy, conjuncts, &path);
+    access_add_trials(o, copy);
+    return copy->scan.branches.count ? copy : NULL;
+}
+
 bool access_reads_all(Optimiser *o, const Plan *scan)
 {
     AccessPath path;

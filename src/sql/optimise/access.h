@@ -29,6 +29,9 @@ void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, Ac
 void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const AccessPath *path);
 /* Lets a table scan try indexes first, where only values known at run time tell if they pay. */
 void access_add_trials(Optimiser *o, Plan *scan);
+/* For a scan that would fetch its rows through an index: a copy that tries the index, and reads the
+   table if it finds too many. NULL for any other scan. */
+Plan *access_adaptive_copy(Optimiser *o, const Plan *scan);
 /* Chooses the key of a system view, and corrects its cost. */
 void access_system_view(Optimiser *o, Plan *plan);
 /* True if the index holds all the scan's columns that are in `columns` (NULL: all). */

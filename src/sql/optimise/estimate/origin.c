@@ -329,6 +329,21 @@ const ColumnOrigin *column_origin(Optimiser *o, ColumnId id)
 
 // --- of expressions ----------------------------------------------------------------------------
 
+/* The most values of an integer's remainder by a constant, if few are negative; else infinite. */
+static double remainders_max(const Expr *call)
+{
+    if (!call->func.op || call->func.op->means.kind != OPERATOR_MODULO ||
+        call->args[1]->kind != EXPR_CONST || call->args[1]->constant.is_null)
+        return INFINITY;
+    const Datum *divisor = &call->args[1]->constant;
+    switch (divisor->type.oid) {
+    case OID_INT2: return fabs((double)divisor->int16);
+    case OID_INT4: return fabs((double)divisor->int32);
+    case OID_INT8: return fabs((double)divisor->int64);
+    default: return INFINITY;
+    }
+}
+
 static double call_distinct(const Expr *expr, double of_args)
 {
     KnownFunc known = expr->func.info->known;
@@ -339,7 +354,7 @@ static double call_distinct(const Expr *expr, double of_args)
         return 2;
     if (known == KNOWN_SUBSTRING)
         return MIN(of_args, DISTINCT_OF_CALL);
-    return of_args;
+    return MIN(of_args, remainders_max(expr));
 }
 
 static double unknown_distinct(double rows)

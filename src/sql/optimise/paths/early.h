@@ -109,13 +109,19 @@ Plan *early_search_extremes(Optimiser *o, Plan *probe, const Plan *whole,
 /* early_attempt.c. As early_cut, for a goal that it did not serve. REQUIRES: nothing is volatile.
  */
 Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal);
+/* Whether a policy hides that one of the plan's conditions may hold for very many rows. */
+bool early_doubts_tenant(Optimiser *o, const Plan *plan);
+/* For such a plan: if it runs too long, `few` is attempted, which reads about so many rows in
+ * order.
+ */
+Plan *early_try_for_tenant(Optimiser *o, Plan *plan, Plan *few, double rows);
 /* Whether it may read far, until rows pass a costly join, or conditions whose shares a policy
  * hides. */
 bool early_is_guess(const Plan *stream);
 /* `few`, a cut of the plan. If it is such a guess, the plan takes over once it has read too far. */
 Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal);
 /* `few` in an attempt that may read about so many rows in order; after that, `otherwise` gives the
-   same rows. It costs as much as its budget. NULL if they cannot be combined. */
+   same rows. It costs what `few` is expected to. NULL if they cannot be combined. */
 Plan *early_bound_search(Optimiser *o, Plan *few, double rows, Plan *otherwise);
 /* early_costly.c. Changes the input of a LIMIT, before it is unnested. */
 void early_defer_costly(Optimiser *o, Plan *limit);

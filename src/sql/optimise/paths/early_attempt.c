@@ -31,6 +31,8 @@
 /* With so many times the average's rows, a value is common. One row in so many may then match. */
 #define SKEW_FACTOR         20.0
 #define SKEW_READ_FACTOR    10.0
+/* A plan that takes so many times its guessed work has met a common value. */
+#define COMMON_FACTOR       2.0
 #define GUESS_ROWS_MIN      1000.0
 /* A few milliseconds: what look-ups may waste for a tenant that turns out to be small. */
 #define TENANT_DOUBT_MAX    4000.0
@@ -43,7 +45,8 @@
 typedef struct Inventory {
     Optimiser *o;
     double scans, relations;
-    double routine_work; /* that an attempt may take because it could spare calls of routines */
+    double routine_work;  /* that an attempt may take because it could spare calls of routines */
+    double tenant_factor; /* a large tenant has roughly so many times the average's rows */
     bool is_protected, is_remote, is_skewed;
 } Inventory;
 
@@ -53,7 +56,10 @@ static bool find_skewed(void *arg, Expr *expr)
     const ColumnOrigin *origin =
         expr->kind == EXPR_COLUMN ? column_origin(all->o, expr->column.id) : NULL;
 
-    all->is_skewed |= origin && origin->hidden_skew > SKEW_FACTOR;
+    if (origin == NULL || origin->hidden_skew <= SKEW_FACTOR)
+        return true;
+    all->is_skewed = true;
+    all->tenant_factor = MAX(all->tenant_factor, tenant_share(origin) * origin->distinct);
     return true;
 }
 
@@ -154,6 +160,44 @@ static Plan *attempt_before(Optimiser *o, Plan *first, double work, Plan *otherw
     return either;
 }
 
+/* Whether a policy's table is read through an index, so that the cost depends on the tenant. */
+static bool searches_tenant(Optimiser *o, const Plan *plan)
+{
+    if (plan == NULL)
+        return false;
+    if (plan->kind == PLAN_SCAN)
+        return plan->scan.is_protected && !access_reads_all(o, plan);
+    return searches_tenant(o, plan->children[0]) || searches_tenant(o, plan->children[1]);
+}
+
+/* The plan for a tenant that has proved larger than estimated. */
+static Plan *for_common_value(Optimiser *o, Plan *plan)
+{
+    Plan *changed = NULL;
+
+    if (plan->kind == PLAN_SCAN && plan->scan.is_protected)
+        changed = access_adaptive_copy(o, plan);
+    if (plan->children[0] && !plan->children[1]) {
+        Plan *input = for_common_value(o, plan->children[0]);
+        changed = input == plan->children[0] ? NULL : order_rebuild(o, plan, input);
+    }
+    return changed ? changed : plan;
+}
+
+/* The plan is as cheap as estimated unless a value is common, and then the order is likely to
+   serve. So the plan is attempted too. If it fails, the order gets the budget of a tenant halfway,
+   by ratio, between the average and the largest. */
+static Plan *order_if_common(const Inventory *all, Plan *plan, Plan *few, double least, Plan *whole)
+{
+    double work = least * SKEW_READ_FACTOR;
+    double of_plan = MAX(work / 2, plan->cost * WORK_PER_GUESS * COMMON_FACTOR);
+    double of_order = MAX(work, plan->cost * all->tenant_factor * WORK_PER_COST);
+
+    if (!all->is_remote)
+        whole = for_common_value(all->o, whole);
+    return attempt_before(all->o, plan, of_plan, attempt_before(all->o, few, of_order, whole));
+}
+
 Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
 {
     Inventory all = {.o = o, .relations = 1};
@@ -177,11 +221,33 @@ Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal)
         return NULL;
     /* With a sort of its own, each shard sends only its first rows. */
     Plan *top = all.is_remote ? early_cut_by_sort(o, plan, goal) : NULL, *whole = top ? top : plan;
-    if (!seems_cheap)
-        return attempt_before(o, few, is_forced ? FORCED_WORK : work, whole);
-    /* It is cheap unless a value is common, and then the order is likely to serve. */
-    work = least * SKEW_READ_FACTOR;
-    return attempt_before(o, plan, work / 2, attempt_before(o, few, work, whole));
+    if (seems_cheap)
+        return order_if_common(&all, plan, few, least, whole);
+    if (is_forced)
+        return attempt_before(o, few, FORCED_WORK, whole);
+    if (all.is_skewed && !all.is_remote && searches_tenant(o, plan))
+        whole = order_if_common(&all, plan, few, least, whole);
+    else if (all.is_skewed) /* enough for the largest tenants, unless the plan takes less */
+        work = MAX(work, MIN(least * SKEW_READ_FACTOR, plan->cost * WORK_PER_GUESS / 2));
+    return attempt_before(o, few, work, whole);
+}
+
+bool early_doubts_tenant(Optimiser *o, const Plan *plan)
+{
+    Inventory all = {.o = o};
+
+    take_inventory(&all, plan);
+    return all.is_skewed && !all.is_remote && early_can_repeat(plan);
+}
+
+Plan *early_try_for_tenant(Optimiser *o, Plan *plan, Plan *few, double rows)
+{
+    Inventory all = {.o = o, .relations = 1};
+
+    if (!early_can_repeat(few))
+        return plan;
+    take_inventory(&all, plan);
+    return order_if_common(&all, plan, few, least_work(&all, &(Goal){.rows = rows}), plan);
 }
 
 bool early_is_guess(const Plan *stream)
@@ -228,6 +294,6 @@ Plan *early_bound_search(Optimiser *o, Plan *few, double rows, Plan *otherwise)
     double work = least_work(&all, &(Goal){.rows = rows}) + WORK_OF_BATCH;
     Plan *either = attempt_before(o, few, paths_are_forced(o) ? FORCED_WORK : work, otherwise);
     either->rows_estimate = few->rows_estimate;
-    either->cost = work / WORK_PER_GUESS;
+    either->cost = MIN(few->cost + WORK_OF_SCAN / WORK_PER_GUESS, work / WORK_PER_GUESS);
     return either;
 }

@@ -197,10 +197,18 @@ static Plan *reduced_input(Optimiser *o, const Plan *aggregate, bool is_hopeful)
 
 void early_min_max(Optimiser *o, Plan *aggregate)
 {
-    Plan *few = reduced_input(o, aggregate, false);
+    Plan *input = aggregate->children[0], *few = reduced_input(o, aggregate, false);
 
-    if (few && (few->cost < aggregate->children[0]->cost || paths_are_forced(o)))
+    if (few == NULL)
+        return;
+    if (few->cost < input->cost || paths_are_forced(o)) {
         aggregate->children[0] = few;
+        return;
+    }
+    few = early_doubts_tenant(o, input) ? reduced_input(o, aggregate, true) : NULL;
+    if (few)
+        aggregate->children[0] =
+            early_try_for_tenant(o, input, few, aggregate->aggregate.aggs.count);
 }
 
 // --- searching an order for outer values ---
