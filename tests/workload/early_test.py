@@ -110,6 +110,8 @@ def main() -> bool:
             peer.execute(statement)
         cases = [(text, calls(peer, text), most) for text, most in CALLS]
         patterns = "SELECT * FROM node WHERE path ? '{a1.*,a2.b}'"
+        latest = "SELECT sum(l.id) FROM event e, LATERAL (SELECT id FROM event WHERE shop = e.kind ORDER BY id LIMIT 1) l"
+        cases.append((latest, sum(map(work.rows_read, work.explain(peer, latest))), ROWS + 1000))
         cases.append((patterns, sum(map(work.rows_read, work.explain(peer, patterns))), 20))
     failed = [case for case in cases if case[1] > case[2]]
     for text, count, most in failed:

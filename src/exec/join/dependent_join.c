@@ -17,6 +17,7 @@ typedef struct DependentJoin {
     Stage stage;
     const Plan *plan;
     Expr *condition;
+    Stage *lookup; /* an index join that takes the batches whose values seldom repeat; or NULL */
     bool is_paced; /* the right side has effects, so it computes a row only when one is needed */
 } DependentJoin;
 
@@ -193,11 +194,22 @@ done:
     return st;
 }
 
+static bool memo_serves(DependentState *state, const Batch *in)
+{
+    const Plan *plan = state->self->plan;
+    OuterFrame frame = {.visible = visible_of(plan->children[0]), .batch = in};
+
+    return memo_serves_batch(state->worker, &state->memo,
+                             &(NestedRun){.plan = plan->children[1], .row = &frame});
+}
+
 static Status dependent_push(Worker *worker, Stage *stage, void *arg, const Batch *in)
 {
     Status st = OK;
     DependentState *state = arg;
 
+    if (state->self->lookup && !memo_serves(state, in))
+        return stage_push(worker, state->self->lookup, in);
     memset(state->matched, 0, in->rows_count);
     for (uint32_t row = 0; row < in->rows_count; row++) {
         if (limit_batch_rows(worker, stage->next, 0, 1) == 0)
@@ -220,12 +232,13 @@ Status build_dependent_join(Query *query, const Plan *plan, Stage *to)
 
     if (plan->join.type == JOIN_RIGHT || plan->join.type == JOIN_FULL)
         return error_raise(query->ctx, E_INTERNAL, "a dependent join keeps its right side");
-    if (join_find_limited_lookup(query, plan, to, &lookup))
-        return build_limited_lookup(query, plan, lookup, to);
     self->plan = plan;
     self->condition = join_condition(query->scope, plan);
     self->is_paced =
         (query->row_by_row || pace_may_end_early(query, to)) && plan_is_volatile(plan->children[1]);
-    return build_plan(query, plan->children[0],
-                      stage_init(query, &self->stage, &dependent_ops, to, false));
+    Stage *entry = stage_init(query, &self->stage, &dependent_ops, to, false);
+    Status st = OK;
+    if (join_find_limited_lookup(query, plan, to, &lookup))
+        st = limited_lookup_stage(query, plan, lookup, to, &self->lookup);
+    return st == OK ? build_plan(query, plan->children[0], entry) : st;
 }

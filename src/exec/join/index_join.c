@@ -320,7 +320,8 @@ Status build_index_join(Query *query, const Plan *plan, Stage *to)
                                join_trim_columns(query, fallback->join, plan, to));
 }
 
-Status build_limited_lookup(Query *query, const Plan *plan, LimitedLookup lookup, Stage *to)
+Status limited_lookup_stage(Query *query, const Plan *plan, LimitedLookup lookup, Stage *to,
+                            Stage **out)
 {
     IndexJoin *self = scope_new(query->scope, IndexJoin);
     Status st = scan_check_indexes(query, &lookup.scan->scan);
@@ -331,6 +332,6 @@ Status build_limited_lookup(Query *query, const Plan *plan, LimitedLookup lookup
     self->scan = lookup.scan;
     self->snapshot = scan_snapshot(query, lookup.scan);
     self->rows_max = lookup.rows_max;
-    return build_plan(query, plan->children[0],
-                      stage_init(query, &self->stage, &index_ops, to, false));
+    *out = stage_init(query, &self->stage, &index_ops, to, false);
+    return OK;
 }

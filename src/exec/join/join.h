@@ -45,7 +45,8 @@ typedef struct LimitedLookup {
 
 /* limited_lookup.c: false unless the dependent join can run that way. */
 bool join_find_limited_lookup(Query *query, const Plan *plan, const Stage *to, LimitedLookup *out);
-/* index_join.c */
-Status build_limited_lookup(Query *query, const Plan *plan, LimitedLookup lookup, Stage *to);
+/* index_join.c: a stage that joins the left rows which are pushed to it. */
+Status limited_lookup_stage(Query *query, const Plan *plan, LimitedLookup lookup, Stage *to,
+                            Stage **out);
 
 #endif

@@ -18,6 +18,8 @@
 #define ROWS_MAX      256
 #define BYTES_MAX     ((size_t)16 << 20)
 #define ENTRY_BYTES   96
+#define SEEN_BITS     (1u << 18)
+#define SEEN_MAX      (SEEN_BITS / 8) /* about as many values as the memo can keep */
 
 typedef struct MemoEntry {
     Str key; /* absent until the rows are kept */
@@ -113,4 +115,41 @@ Status memo_keep(Worker *worker, Memo *memo, const RowStore *rows)
     memo->bytes += entry->key.len + rows->columns_count * sizeof(Vector) + ENTRY_BYTES;
 done:
     return st;
+}
+
+static uint32_t count_repeats(Memo *memo, OuterFrame row)
+{
+    uint32_t repeats = 0;
+
+    if (memo->seen == NULL)
+        memo->seen = scope_new_array(memo->scope, uint64_t, SEEN_BITS / 64);
+    for (row.row = 0; row.row < row.batch->rows_count; row.row++) {
+        if (!make_key(memo, &row))
+            continue;
+        uint32_t bit = (uint32_t)(hash_str(strbuf_str(&memo->key)) % SEEN_BITS);
+        if (bitmap_get(memo->seen, bit))
+            repeats++;
+        else
+            memo->seen_count++;
+        bitmap_set(memo->seen, bit);
+    }
+    return repeats;
+}
+
+bool memo_serves_batch(Worker *worker, Memo *memo, const NestedRun *run)
+{
+    uint32_t rows = run->row->batch->rows_count;
+    bool has_served = 2 * (memo->repeats - memo->repeats_before) > memo->runs - memo->runs_before;
+
+    if (memo->runs < RUNS_MIN) {
+        memo->runs += rows;
+        if (memo->runs < RUNS_MIN)
+            return false;
+        open_memo(worker, memo, run);
+    }
+    memo->runs_before = memo->runs;
+    memo->repeats_before = memo->repeats;
+    if (memo->is_off)
+        return false;
+    return has_served || (memo->seen_count < SEEN_MAX && 2 * count_repeats(memo, *run->row) > rows);
 }

@@ -17,10 +17,17 @@ typedef struct Memo {
     struct U64Map *entries;
     StrBuf key;
     struct MemoEntry *wanted; /* takes the rows of the present run */
+    /* For memo_serves_batch. */
+    uint64_t *seen; /* a bit for each hash of the outer values so far */
+    uint32_t seen_count;
+    uint64_t runs_before, repeats_before; /* at the start of the last batch */
 } Memo;
 
 /* NULL if the plan must run; memo_keep then gets its rows. */
 const RowStore *memo_find(Worker *worker, Memo *memo, const NestedRun *run);
 Status memo_keep(Worker *worker, Memo *memo, const RowStore *rows);
+/* For a caller that has a faster way than running the plan: whether most rows of the run's batch
+   are likely to repeat earlier values, so that the memo is faster still. */
+bool memo_serves_batch(Worker *worker, Memo *memo, const NestedRun *run);
 
 #endif
