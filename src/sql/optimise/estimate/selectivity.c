@@ -60,12 +60,20 @@ static bool datum_number(const Datum *datum, double *out)
     return true;
 }
 
-bool estimate_datum_order(const Datum *a, const Datum *b, int *out)
+static inline bool datum_integer(const Datum *datum, int64_t *out)
+{
+    switch (datum->type.oid) {
+    case OID_INT2: *out = datum->int16; return true;
+    case OID_INT4: *out = datum->int32; return true;
+    case OID_INT8: *out = datum->int64; return true;
+    default: return false;
+    }
+}
+
+static bool order_by_types(const Datum *a, const Datum *b, int *out)
 {
     double x, y;
 
-    if (a->is_null || b->is_null)
-        return false;
     if (!type_equal(a->type, b->type) && datum_number(a, &x) && datum_number(b, &y)) {
         *out = (x > y) - (x < y);
         return true;
@@ -76,6 +84,24 @@ bool estimate_datum_order(const Datum *a, const Datum *b, int *out)
         return false;
     *out = datum_compare(a, b);
     return true;
+}
+
+/* Each estimate compares a constant with all common values, and keys are mostly integers. */
+static inline bool datum_order(const Datum *a, const Datum *b, int *out)
+{
+    int64_t x, y;
+
+    if (a->is_null || b->is_null)
+        return false;
+    if (!datum_integer(a, &x) || !datum_integer(b, &y))
+        return order_by_types(a, b, out);
+    *out = (x > y) - (x < y);
+    return true;
+}
+
+bool estimate_datum_order(const Datum *a, const Datum *b, int *out)
+{
+    return datum_order(a, b, out);
 }
 
 // --- statistics --------------------------------------------------------------------------------
@@ -97,7 +123,7 @@ static double equal_share(const ColumnOrigin *origin, const Datum *value)
     if (origin->unique || s == NULL)
         return 1 / origin->distinct;
     for (uint32_t i = 0; value && i < s->common_count; i++) {
-        if (estimate_datum_order(&s->common[i], value, &order) && order == 0)
+        if (datum_order(&s->common[i], value, &order) && order == 0)
             return s->common_fraction[i];
     }
     double rest = MAX(1 - s->null_fraction - (value ? common_total(s) : 0), 0);
@@ -140,7 +166,7 @@ static bool below_share(const ColumnStatistics *s, const Datum *value, bool incl
     int order;
 
     for (uint32_t i = 0; i < s->common_count; i++) {
-        if (!estimate_datum_order(&s->common[i], value, &order))
+        if (!datum_order(&s->common[i], value, &order))
             return false;
         if (order < 0 || (inclusive && order == 0))
             common += s->common_fraction[i];
