@@ -203,11 +203,11 @@ static bool search_below(Optimiser *o, Plan *plan, Wanted wanted, double *saved)
         for (uint32_t i = 0; !found && i < plan->scan.table->indexes_count; i++)
             found = use_index(o, plan, plan->scan.table->indexes[i], wanted);
         double cost = scan_sweep(&plan->scan) ? sweep_cost(o, plan, wanted) : COST_SEARCH;
-        below = found ? MAX(plan->cost - cost, 0) : 0;
+        below = found ? plan->cost - cost : 0; /* a sweep saves more above the scan than in it */
     } else if (is_union || (plan->kind == PLAN_PROJECT && !plan_is_volatile(plan))) {
         for (int i = 0; i <= is_union; i++)
             found |= search_below(o, plan->children[i], wanted_below(o, wanted, plan, i), &below);
-        below = found && !is_union ? plan->cost - plan->children[0]->cost + below : below;
+        below = found && !is_union ? plan->cost - plan->children[0]->cost : below;
     }
     if (found) {
         pass_saving(plan, below);
