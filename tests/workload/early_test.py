@@ -91,7 +91,7 @@ CALLS = [
      " FROM tiny WHERE id < 50", 6 * ROWS),
     ("SELECT (WITH e AS MATERIALIZED (SELECT n FROM event WHERE seen(id) AND kind = tiny.id % 5)"
      " SELECT n FROM e WHERE n > tiny.id LIMIT 1) FROM tiny WHERE id < 10", ROWS // 5),
-    ("SELECT (SELECT max(at) FROM event WHERE seen(id) AND n % 3 = tiny.id) FROM tiny WHERE id < 3", 10000),
+    ("SELECT (SELECT max(at) FROM event WHERE seen(id) AND shop % 7 = tiny.id) FROM tiny WHERE id < 4", 10000),
     ("SELECT id FROM place WHERE seen(id) ORDER BY p <-> point(5e4, 5e4) LIMIT 5", 2000),
     ("SET LOCAL ROLE tenant; SELECT min(at), max(at) FROM note", 2000),
     ("SET LOCAL ROLE tenant; SELECT id FROM note WHERE id % 10 = 0 ORDER BY at LIMIT 20", 5000),

@@ -120,8 +120,8 @@ Plan *early_try_for_tenant(Optimiser *o, Plan *plan, Plan *few, double rows);
 bool early_is_guess(const Plan *stream);
 /* `few`, a cut of the plan. If it is such a guess, the plan takes over once it has read too far. */
 Plan *early_bound_guess(Optimiser *o, Plan *few, Plan *plan, const Goal *goal);
-/* `few` in an attempt that may read about so many rows in order; after that, `otherwise` gives the
-   same rows. It costs what `few` is expected to. NULL if they cannot be combined. */
+/* `few`, which is expected to read so many rows in order, in an attempt that may read a few times
+   as many; after that, `otherwise` gives the same rows. NULL if they cannot be combined. */
 Plan *early_bound_search(Optimiser *o, Plan *few, double rows, Plan *otherwise);
 /* early_costly.c. Changes the input of a LIMIT, before it is unnested. */
 void early_defer_costly(Optimiser *o, Plan *limit);

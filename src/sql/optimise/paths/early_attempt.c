@@ -33,6 +33,8 @@
 #define SKEW_READ_FACTOR    10.0
 /* A plan that takes so many times its guessed work has met a common value. */
 #define COMMON_FACTOR       2.0
+/* A search gives up after so many times the rows that should precede a value that exists. */
+#define SEARCH_FACTOR       4.0
 #define GUESS_ROWS_MIN      1000.0
 /* A few milliseconds: what look-ups may waste for a tenant that turns out to be small. */
 #define TENANT_DOUBT_MAX    4000.0
@@ -291,9 +293,9 @@ Plan *early_bound_search(Optimiser *o, Plan *few, double rows, Plan *otherwise)
     take_inventory(&all, few);
     if (all.is_remote || !early_can_repeat(few))
         return NULL;
-    double work = least_work(&all, &(Goal){.rows = rows}) + WORK_OF_BATCH;
+    double work = least_work(&all, &(Goal){.rows = rows * SEARCH_FACTOR}) + WORK_OF_BATCH;
     Plan *either = attempt_before(o, few, paths_are_forced(o) ? FORCED_WORK : work, otherwise);
     either->rows_estimate = few->rows_estimate;
-    either->cost = MIN(few->cost + WORK_OF_SCAN / WORK_PER_GUESS, work / WORK_PER_GUESS);
+    either->cost = least_work(&all, &(Goal){.rows = rows}) / WORK_PER_GUESS;
     return either;
 }

@@ -7,8 +7,6 @@
 #include "sql/optimise/carry.h"
 #include "sql/optimise/paths/probe.h"
 
-/* A search gives up after so many times the rows that should precede a value that exists. */
-#define SEARCH_FACTOR   4.0
 /* Of a probe that reads its whole group. Below it, a search is not worth its planning. */
 #define SEARCH_COST_MIN 200.0
 
@@ -225,13 +223,22 @@ static double rows_searched(Optimiser *o, const Plan *plan)
     if (plan->kind != PLAN_SCAN)
         return rows_searched(o, plan->children[0]) + rows_searched(o, plan->children[1]);
     IdSet own = idset_of_plan(o->scope, plan);
+    ExprList compared = {0}, others = {0};
     for (uint32_t i = 0; plan->scan.is_ordered && i < plan->scan.filters.count; i++) {
-        const Expr *filter = plan->scan.filters.data[i];
+        Expr *filter = plan->scan.filters.data[i];
         IdSet used = idset_of_expr(o->scope, filter);
-        if (!idset_within(&used, &own) && condition_separates(o, filter, &own, &inner, &outer))
+        if (!idset_within(&used, &own) && condition_separates(o, filter, &own, &inner, &outer)) {
             values =
                 MAX(values, 1) * expr_distinct(o, inner, table_size(o, plan->scan.table)->rows);
-        else
+            array_push(o->scope, &compared, inner);
+        } else {
+            array_push(o->scope, &others, filter);
+        }
+    }
+    /* A condition on a compared value, as inferred from the outer query, holds for all its rows. */
+    for (uint32_t i = 0; i < others.count; i++) {
+        const Expr *filter = others.data[i];
+        if (filter->args_count == 0 || !list_has(&compared, filter->args[0]))
             share *= selectivity_of(o, filter);
     }
     return values / share;
@@ -268,7 +275,7 @@ Plan *early_search_extremes(Optimiser *o, Plan *probe, const Plan *whole,
         return probe;
     Plan *otherwise = plan_filter(o->scope, plan_copy(o, whole), conditions);
     estimate_node(o, otherwise);
-    Plan *either = early_bound_search(o, search, rows * SEARCH_FACTOR, otherwise);
+    Plan *either = early_bound_search(o, search, rows, otherwise);
     if (either == NULL)
         return probe;
     return search == probe || either->cost < probe->cost || paths_are_forced(o) ? either : probe;
