@@ -17,6 +17,8 @@
 #define STEP_ENTRIES_MAX 128u
 /* Rows a little beyond the radius are kept too, so that rounding cannot decide. */
 #define RADIUS_SLACK     (1 + 1e-9)
+/* After this share of its limit, a sweep judges whether it will end in time. */
+#define JUDGED_SHARE     0.125
 
 typedef struct Neighbour {
     double distance;
@@ -44,6 +46,7 @@ typedef struct Sweep {
     uint32_t ranked; /* of `found`, the last time that they were sorted */
     double radius;   /* infinite until enough rows have passed */
     KeyRange strip;  /* the entries within the radius */
+    double reach;    /* the greatest distance along x of a row so far */
     uint64_t entries_count;
 } Sweep;
 
@@ -127,6 +130,7 @@ static Status visit_rows(Sweep *s, Str *keys, uint32_t count)
         if (value.is_null)
             continue;
         Point point = point_unpack(datum_str(&value));
+        s->reach = MAX(s->reach, fabs(point.x - s->target.x));
         if (fabs(point.y - s->target.y) > s->radius)
             continue;
         double distance = hypot(point.x - s->target.x, point.y - s->target.y);
@@ -246,6 +250,17 @@ done:
     return st;
 }
 
+/* Among evenly spread points, the reach grows with the entries and the radius shrinks as fast. If
+   they would not meet within the limit, the target is far from all points. */
+static bool is_hopeless(const Sweep *s, uint32_t limit)
+{
+    double share = (double)s->entries_count / limit;
+
+    if (share < JUDGED_SHARE || !isfinite(s->radius))
+        return share > 1;
+    return share > 1 || s->reach / share < s->radius * share;
+}
+
 /* s->wanted stays 0 if the index is of no use. An operand that fails is left for the sort, which
    raises the error if there is a row. */
 static Status read_operands(Sweep *s)
@@ -294,7 +309,7 @@ Status point_sweep_run(Query *query, const ScanSource *table, uint32_t limit, Ca
         goto done;
     TRY(prepare_rows(&s));
     TRY(open_sides(&s, sides));
-    for (int i = 0; (sides[0].entries || sides[1].entries) && s.entries_count <= limit; i = !i) {
+    for (int i = 0; (sides[0].entries || sides[1].entries) && !is_hopeless(&s, limit); i = !i) {
         if (sides[i].entries)
             TRY(advance(&s, &sides[i]));
     }
