@@ -8,9 +8,10 @@
 #include "base/str.h"
 
 typedef struct Sketch {
-    uint32_t size;     /* counters, a power of two, at least 64; the rest starts as zero */
-    uint8_t *counters; /* allocated at the first use */
-    uint32_t added;    /* since the last halving */
+    uint32_t size;      /* counters, a power of two, at least 64; the rest starts as zero */
+    uint8_t *counters;  /* allocated at the first use */
+    uint32_t allocated; /* of them: a power of two that grows to `size` */
+    uint32_t added;     /* since the last halving */
     uint32_t halvings;
 } Sketch;
 
