@@ -5,6 +5,7 @@
 #ifndef DBASPOT_STORAGE_SPOT_SPOT_INT_H
 #define DBASPOT_STORAGE_SPOT_SPOT_INT_H
 
+#include "base/array.h"
 #include "os/thread.h"
 #include "storage/spot/row_cache.h"
 
@@ -81,13 +82,20 @@ size_t spot_share_room(Spot *spot, size_t room);
 /* NULL if the relation was never looked up. */
 SpotRelation *spot_relation(Spot *spot, RelationId id);
 
-/* One call of table_get or table_get_many. The first four fields are the caller's. */
+typedef struct Admissions {
+    ARRAY(RowProbe) probes;
+} Admissions;
+
+/* One call of table_get or table_get_many. The fields before `relation` are the caller's. */
 typedef struct SpotRead {
     const Snapshot *snapshot;
     uint32_t keys_count;
     bool is_partial;       /* it needs under half of the columns */
     bool prefers_columns;  /* rows in files come faster from the columnar cache */
     const RowCodec *codec; /* which will decode the rows; may be NULL */
+    /* If set, a file's row that the cache admits is left for the caller to read and to pass to
+       table_cache_file_row. Its probe is then pushed here. */
+    Admissions *admissions;
     SpotRelation *relation;
     uint32_t lookups, hits;
     int64_t miss_start_ns;

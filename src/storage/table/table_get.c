@@ -6,6 +6,7 @@
 #include "storage/overflow/overflow.h"
 #include "storage/ros/entries.h"
 #include "storage/sharded/remote_table.h"
+#include "storage/storage_core.h"
 #include "storage/table/stored_keys.h"
 #include "storage/table/table_int.h"
 
@@ -114,11 +115,13 @@ static Cached get_cached(Scope *scope, SpotRead *read, RowCache *cache, const Ro
     return CACHED_ROW;
 }
 
-static Str as_cached(const RosFile *file, Str row)
+void table_cache_file_row(const Snapshot *snapshot, const RosFile *file, const RowProbe *probe,
+                          Str row)
 {
-    bool is_large = row.len >= OVERFLOW_INSERT_BYTES;
+    bool is_marked = row.len >= OVERFLOW_INSERT_BYTES && column_cache_is_roomy(file->store->cache);
 
-    return is_large && column_cache_is_roomy(file->store->cache) ? LARGE_ROW_MARK : row;
+    row_cache_put(snapshot->view->storage->spot->cache, probe, probe->stored_ts,
+                  is_marked ? LARGE_ROW_MARK : row);
 }
 
 /* The hot-row cache and tier 3; also tier 5 for a row that the cache wants. where->file stays set
@@ -170,10 +173,15 @@ static Status get_stored(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace 
         where->file = file;
         goto done;
     }
+    if (read->admissions) {
+        array_push(scope, &read->admissions->probes, probe);
+        where->file = file;
+        goto done;
+    }
     TRY(get_from_file(ctx, scope, file, at->key, row, found));
     snapshot_count(snapshot, COUNT_FILES, *found);
     if (*found)
-        row_cache_put(cache, &probe, where->file_ts, as_cached(file, *row));
+        table_cache_file_row(snapshot, file, &probe, *row);
 done:
     return st;
 }

@@ -55,6 +55,10 @@ bool table_prefers_row_file(const RosFile *file, uint32_t group, const RowCodec 
 Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *at, Str *row,
                        bool *found, RosFile **file);
 
+/* Puts a row that SpotRead.admissions asked for into the hot-row cache. */
+void table_cache_file_row(const Snapshot *snapshot, const RosFile *file, const RowProbe *probe,
+                          Str row);
+
 /* As storage_newest and storage_newer, in a view. */
 Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Timestamp above,
                     Timestamp *newest, bool *live);

@@ -15,8 +15,9 @@
 typedef struct Wanted {
     RosFile *file;
     uint32_t group;
-    uint32_t key; /* its number */
-    uint32_t row; /* of the group, once it is found; UINT32_MAX: no column is read for it */
+    uint32_t key;       /* its number */
+    uint32_t row;       /* of the group, once it is found; UINT32_MAX: no column is read for it */
+    uint32_t admission; /* its number in SpotRead.admissions, plus one; 0: it has none */
 } Wanted;
 
 typedef struct Fetch {
@@ -114,6 +115,43 @@ done:
     return st;
 }
 
+/* The key's row comes as bytes, and no column is read for it. */
+static void take_bytes(Fetch *fetch, Wanted *wanted, Str row)
+{
+    const SpotRead *read = fetch->read;
+
+    wanted->row = UINT32_MAX;
+    fetch->rows[fetch->rows_count] = row;
+    fetch->rows_keys[fetch->rows_count++] = wanted->key;
+    if (wanted->admission)
+        table_cache_file_row(read->snapshot, wanted->file,
+                             &read->admissions->probes.data[wanted->admission - 1], row);
+}
+
+/* The hot-row cache takes whole rows. Those of a group are put together in one pass. */
+static Status get_admitted(Ctx *ctx, Fetch *fetch, Wanted *run, uint32_t count)
+{
+    Status st = OK;
+    uint32_t places[SPOT_KEYS_MAX];
+    Wanted *admitted[SPOT_KEYS_MAX];
+    Str rows[SPOT_KEYS_MAX];
+    FileRows from = {run->file, run->group, places, 0, count <= ROW_FILE_ROWS_MAX};
+
+    ASSERT(count <= SPOT_KEYS_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!run[i].admission || run[i].row == UINT32_MAX)
+            continue;
+        admitted[from.count] = &run[i];
+        places[from.count++] = run[i].row;
+    }
+    if (from.count)
+        TRY(table_file_rows(ctx, fetch->scope, &from, NULL, rows));
+    for (uint32_t i = 0; i < from.count; i++)
+        take_bytes(fetch, admitted[i], rows[i]);
+done:
+    return st;
+}
+
 /* Takes the rows of the first keys from the row file, as far as it answers; *served: how many. */
 static Status get_from_row_file(Ctx *ctx, Fetch *fetch, Wanted *run, uint32_t count,
                                 uint32_t *served)
@@ -133,10 +171,8 @@ static Status get_from_row_file(Ctx *ctx, Fetch *fetch, Wanted *run, uint32_t co
             break;
         wanted->row = UINT32_MAX;
         fetch->found[wanted->key] = stored.is_exact;
-        if (stored.is_exact) {
-            fetch->rows[fetch->rows_count] = stored.bytes;
-            fetch->rows_keys[fetch->rows_count++] = wanted->key;
-        }
+        if (stored.is_exact)
+            take_bytes(fetch, wanted, stored.bytes);
     }
 done:
     return st;
@@ -147,15 +183,18 @@ static Status find_all(Ctx *ctx, const Snapshot *snapshot, RelationId relation, 
                        uint32_t count)
 {
     Status st = OK;
+    const Admissions *admissions = fetch->read->admissions;
     uint32_t place = 0;
 
     for (uint32_t i = 0; i < count; i++) {
         Wanted *wanted = &fetch->wanted[fetch->wanted_count];
         KeyPlace at = {relation, fetch->keys[i]};
+        uint32_t admitted = admissions->probes.count;
 
         wanted->key = i;
         TRY(table_get_above(ctx, fetch->scope, fetch->read, &at, &fetch->rows[fetch->rows_count],
                             &fetch->found[i], &wanted->file));
+        wanted->admission = admissions->probes.count > admitted ? admissions->probes.count : 0;
         if (fetch->found[i])
             fetch->rows_keys[fetch->rows_count++] = i;
         else if (wanted->file)
@@ -168,6 +207,8 @@ static Status find_all(Ctx *ctx, const Snapshot *snapshot, RelationId relation, 
         run = run_of(fetch, i);
         TRY(get_from_row_file(ctx, fetch, &fetch->wanted[i], run, &served));
         TRY(find_run(ctx, fetch, &fetch->wanted[i + served], run - served));
+        if (admissions->probes.count)
+            TRY(get_admitted(ctx, fetch, &fetch->wanted[i], run));
     }
     for (uint32_t i = 0; i < count; i++) {
         fetch->places[i] = place;
@@ -421,6 +462,7 @@ Status table_get_many(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Re
     } else {
         read.prefers_columns =
             read.is_partial && column_cache_is_roomy(snapshot->view->storage->ros.cache);
+        read.admissions = scope_new(scope, Admissions);
         fetch.places = scope_new_array(scope, uint32_t, count);
         fetch.wanted = scope_new_array(scope, Wanted, count + 1);
         TRY(get_rows(ctx, snapshot, relation->id, &fetch, count, out));
