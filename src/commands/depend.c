@@ -13,14 +13,12 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/event/ddl_log.h"
-#include "commands/incremental/incremental_ddl.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/routine/cast_users.h"
 #include "commands/stored/stored.h"
 #include "commands/stored/used.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
-#include "commands/table/vector_index.h"
 #include "commands/types/attribute_users.h"
 #include "commands/types/composite.h"
 #include "types/range/range.h"
@@ -758,34 +756,6 @@ static Status drop_column(Ddl *d, const DefaultItem *item)
                                    .name = table->object.name};
     alter->commands = (AstList){.items = commands, .count = 1};
     return ddl_alter_table(d, alter);
-}
-
-Status ddl_remove(Ddl *d, const Object *object)
-{
-    Status st = OK;
-
-    if (object->kind == OBJECT_TABLE)
-        TRY(ddl_forget_references(d, (const Table *)object));
-    TRY(incremental_ddl_drop(d, object));
-    const ClassCommands *commands = ddl_class_commands(object->kind);
-    if (commands && commands->on_drop)
-        TRY(commands->on_drop(d, object));
-    if (commands)
-        TRY(ddl_class_touch_parent(d, (const ClassObject *)object));
-    TRY(catalog_remove(d->ctx, d->catalog, object->oid));
-    if (object->kind == OBJECT_TABLE) {
-        const Table *table = (const Table *)object;
-        for (uint32_t i = 0; i < table->indexes_count; i++)
-            TRY(catalog_remove(d->ctx, d->catalog, table->indexes[i]->object.oid));
-        TRY(ddl_drop_table_relations(d, table));
-    } else if (object->kind == OBJECT_INDEX && !((const Index *)object)->clustered) {
-        const Index *index = (const Index *)object;
-        TRY(txn_drop_relation(d->ctx, d->txn, index->relation_id));
-        vector_index_drop(d->scope, d->env, (const Table *)catalog_by_oid(d->catalog, index->table),
-                          index);
-    }
-done:
-    return st;
 }
 
 /* A partition that goes because of its own key would keep its parent from dropping that column. */

@@ -8,14 +8,45 @@
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/stream/stream_ddl.h"
+#include "commands/table/foreign_key.h"
 #include "commands/table/sharding.h"
+#include "commands/table/vector_index.h"
 #include "commands/type_ddl.h"
 
 // --- DROP ---------------------------------------------------------------------------------------
+
+Status ddl_remove(Ddl *d, const Object *object)
+{
+    Status st = OK;
+
+    if (object->kind == OBJECT_TABLE)
+        TRY(ddl_forget_references(d, (const Table *)object));
+    TRY(incremental_ddl_drop(d, object));
+    const ClassCommands *commands = ddl_class_commands(object->kind);
+    if (commands && commands->on_drop)
+        TRY(commands->on_drop(d, object));
+    if (commands)
+        TRY(ddl_class_touch_parent(d, (const ClassObject *)object));
+    TRY(catalog_remove(d->ctx, d->catalog, object->oid));
+    if (object->kind == OBJECT_TABLE) {
+        const Table *table = (const Table *)object;
+        for (uint32_t i = 0; i < table->indexes_count; i++)
+            TRY(catalog_remove(d->ctx, d->catalog, table->indexes[i]->object.oid));
+        TRY(ddl_drop_table_relations(d, table));
+    } else if (object->kind == OBJECT_INDEX && !((const Index *)object)->clustered) {
+        const Index *index = (const Index *)object;
+        TRY(txn_drop_relation(d->ctx, d->txn, index->relation_id));
+        vector_index_drop(d->scope, d->env, (const Table *)catalog_by_oid(d->catalog, index->table),
+                          index);
+    }
+done:
+    return st;
+}
 
 static ObjectKind kind_of(AstObjectType type)
 {
