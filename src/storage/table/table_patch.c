@@ -190,10 +190,11 @@ Status patch_maker_add(Ctx *ctx, PatchMaker *self, const UpdatedRows *updated)
     if (spec->columns_count == 0)
         return OK;
     Scope *own = scope_open(NULL, "old rows");
-    Comparison of = {.scope = scope_open(own, "old values"),
-                     .from = {spec->file, spec->group, updated->rows, count},
-                     .versions = updated->versions,
-                     .old_rows = updated->old_versions};
+    Comparison of = {
+        .scope = scope_open(own, "old values"),
+        .from = {.file = spec->file, .group = spec->group, .rows = updated->rows, .count = count},
+        .versions = updated->versions,
+        .old_rows = updated->old_versions};
     for (uint32_t i = 0; i < count; i++)
         array_push(self->scope, &self->rows, updated->rows[i]);
     /* One read of the row file spares decoding a page for each column. */
