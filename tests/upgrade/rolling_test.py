@@ -140,8 +140,16 @@ def finalize(cluster, load, old, new, newest):
     start_as(nodes[2], new).ready()
 
 
+def newest_protocol(program):
+    """Asks a cluster of its own, since the member table learns of a node's new program only after the node is ready."""
+    with ShardedCluster(program, size=0) as alone:
+        alone.add()
+        return alone.rows(PROTOCOLS)[0][0]
+
+
 def upgrade_under_load(cluster, old, new):
     load = Load()
+    newest = newest_protocol(cluster.program)
     nodes = [start_as(cluster.new(), old).ready() for _ in range(3)]
     cluster.settle()
     cluster.leader().rows(TABLES)
@@ -150,7 +158,7 @@ def upgrade_under_load(cluster, old, new):
 
     replace(cluster, load, nodes[0], new)
     cluster.await_health()
-    newest = cluster.rows(PROTOCOLS)[0][2]
+    await_protocols(cluster, OLDEST, OLDEST, newest)
     if newest != OLDEST:
         expect_status(cluster, "An upgrade is under way")
         refusal = cluster.run("cluster", "finalize", nodes[0].url)
