@@ -66,6 +66,17 @@ def test_a_follower_answers_for_itself(program):
                 same(outcome(reader.run(f"TABLE new_{number}")), (reader.value(WHERE), []))
 
 
+def test_a_follower_shows_the_sessions_own_changes_in_the_catalog(program):
+    """The follower may lack the table when it begins to route the query, and have only its first version a moment later."""
+    slow_to_bind = f"attnum NOT IN ({', '.join(map(str, range(2, 300)))})"
+    with Cluster(program, flags=STEADY) as cluster, cluster.roles()[1].connect() as client:
+        for number in range(150):
+            client.rows(f"CREATE TABLE t{number} (before int)")
+            client.rows(f"ALTER TABLE t{number} RENAME before TO after")
+            same(client.value(f"SELECT attname FROM pg_attribute WHERE attnum > 0 AND {slow_to_bind} "
+                              f"AND attrelid = 't{number}'::regclass"), "after")
+
+
 def test_system_user_is_the_same_on_every_node(program):
     with Cluster(program, flags=STEADY) as cluster:
         nodes = cluster.roles()

@@ -125,12 +125,6 @@ static bool plan_needs_leader(Session *session UNUSED, const PlannedStatement *p
     return !plan->reads_only || statement_traits(plan).has_placement[ON_LEADER];
 }
 
-/* A view or routine, whose definition this replica may know only from before a change. */
-static bool plan_uses_definitions(Session *session UNUSED, const PlannedStatement *plan)
-{
-    return plan->tables_count > 0 || plan->runs_routines;
-}
-
 /* Most queries begin with a table, and need not be bound to see that they read one. */
 static bool begins_with_table(Session *session, const AstSelect *select)
 {
@@ -159,6 +153,12 @@ static bool plan_needs_client_node(Session *session, const PlannedStatement *pla
     return traits.has_placement[ON_CLIENT_NODE] && !traits.has_placement[ON_LEADER] &&
            !traits.has_table && !traits.writes_shared &&
            !(plan->runs_routines && needs_more_than_barrier(session, plan));
+}
+
+/* It uses no view or routine, whose definition this replica may know only from before a change. */
+static bool plan_suits_stale_client_node(Session *session, const PlannedStatement *plan)
+{
+    return plan->tables_count == 0 && !plan->runs_routines && plan_needs_client_node(session, plan);
 }
 
 /* A query that does not bind here may name something newer than this replica. */
@@ -345,10 +345,11 @@ static Route route_on_replica(Session *session, const Routed *routed, Need need)
     if (need == NEED_LEADER_IF_ANY)
         return can_move && node->has_leader ? ROUTE_LEADER : ROUTE_HERE;
     bool may_be_stale = !node->confirmed && (is_behind || !is_eventual);
-    /* A view that the session has just created may not have arrived yet. */
+    /* A view that the session has just created may not have arrived yet. It may arrive between the
+       two tests, so the second repeats the first. */
     if (is_about_this_node(session, routed, need,
                            is_behind && node->has_leader && !node->confirmed))
-        return may_be_stale && test_plan(session, routed, plan_uses_definitions, true)
+        return may_be_stale && !test_plan(session, routed, plan_suits_stale_client_node, false)
                    ? ROUTE_CONFIRM
                    : ROUTE_HERE;
     if (can_move && coordinates_here(session, routed))
