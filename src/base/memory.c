@@ -85,12 +85,15 @@ extern int mallctl(const char *name, void *old, size_t *old_bytes, void *new, si
 
 /* jemalloc's thread looks for freed memory no more often. */
 #define FREED_LOOK_MS 100
+/* Below this, memory is returned at once, although each statement then faults its pages in again.
+ */
+#define FREED_MS_MIN  32
 
 void mem_keep_freed_for(int64_t ms)
 {
     unsigned arenas = 0;
     size_t bytes = sizeof arenas;
-    ssize_t decay = ms < FREED_LOOK_MS ? 0 : (ssize_t)ms; /* 0: who frees gives it back */
+    ssize_t decay = ms < FREED_MS_MIN ? 0 : (ssize_t)MAX(ms, FREED_LOOK_MS);
     char name[64];
 
     if (!mallctl || mallctl("arenas.narenas", &arenas, &bytes, NULL, 0) != 0)

@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <sys/types.h>
 
 #include <cmocka.h>
 
@@ -12,15 +13,19 @@
 
 static size_t in_use, freed; /* together: what the allocator holds */
 
+static ssize_t decay_ms;
+
 int mallctl(const char *name, void *old, size_t *old_bytes, void *new, size_t new_bytes);
 
-int mallctl(const char *name, void *old, size_t *old_bytes UNUSED, void *new UNUSED,
+int mallctl(const char *name, void *old, size_t *old_bytes UNUSED, void *new,
             size_t new_bytes UNUSED)
 {
     if (strcmp(name, "stats.resident") == 0)
         *(size_t *)old = in_use + freed;
     if (strcmp(name, "arena.4096.purge") == 0)
         freed = 0;
+    if (strcmp(name, "arenas.dirty_decay_ms") == 0)
+        decay_ms = *(ssize_t *)new;
     return 0;
 }
 
@@ -61,9 +66,23 @@ static void caches_are_told_what_is_too_much(void **state)
     mem_keep_within(0);
 }
 
+/* With 0, each statement returns its pages to the system and faults them in again. */
+static void only_tiny_limits_return_freed_memory_at_once(void **state)
+{
+    (void)state;
+    mem_keep_freed_for(500);
+    assert_int_equal(decay_ms, 500);
+    mem_keep_freed_for(64);
+    assert_int_equal(decay_ms, 100);
+    mem_keep_freed_for(16);
+    assert_int_equal(decay_ms, 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(caches_are_told_what_is_too_much)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(caches_are_told_what_is_too_much),
+        cmocka_unit_test(only_tiny_limits_return_freed_memory_at_once)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
