@@ -3,7 +3,7 @@
 // The memory that work may take (transactions' writes, sorts, tables of joins), shared by all of
 // it. Only large blocks are counted. What would pass the limit comes from the pool's backing, which
 // is slower but has more (temporary files, os/paged.h); so does what one holder wants beyond a
-// quarter of the pool. Any thread.
+// quarter of the pool. A scope may take more while half of the pool stays free. Any thread.
 #ifndef DBASPOT_BASE_MEMORY_POOL_H
 #define DBASPOT_BASE_MEMORY_POOL_H
 

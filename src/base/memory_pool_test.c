@@ -87,10 +87,31 @@ static void test_scopes(void **state)
     assert_int_equal(use.bytes, 0);
 }
 
+static void test_a_scope_exceeds_its_share_of_an_idle_pool(void **state)
+{
+    Backing backing = {0};
+    MemoryUse use = {0};
+    MemoryPool pool = {
+        .use = &use, .bytes_max = 64 * MIB, .backing = {backing_alloc, backing_free, &backing}};
+    Scope *scope = scope_open(NULL, "test");
+    Ctx ctx = {0};
+    void *block;
+
+    (void)state;
+    scope_set_pool(scope, &pool);
+    for (int i = 0; i < 4; i++) { /* its share is 16 MiB, and the fourth passes half of the pool */
+        assert_int_equal(scope_alloc_data(&ctx, scope, 10 * MIB, &block), OK);
+        assert_int_equal(backing.blocks, i == 3);
+    }
+    scope_close(scope);
+    assert_int_equal(use.bytes + use.backing_bytes, 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_beyond_the_limit),
-                                       cmocka_unit_test(test_scopes)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_beyond_the_limit), cmocka_unit_test(test_scopes),
+        cmocka_unit_test(test_a_scope_exceeds_its_share_of_an_idle_pool)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -219,6 +219,15 @@ static bool takes_huge_pages(const Scope *scope, const MemoryPool *pool)
            pool->bytes_max >= HUGE_POOL_BYTES_MIN && !memory_pool_is_short(pool);
 }
 
+/* The backing is very slow for hash tables. So a scope may exceed a holder's share of the pool
+   while that leaves half of it to others. */
+static size_t held_of_pool(const Scope *scope, const MemoryPool *pool, size_t more_bytes)
+{
+    bool is_roomy = pool && memory_pool_taken(pool) + more_bytes <= pool->bytes_max / 2;
+
+    return is_roomy ? 0 : scope_data_bytes(scope);
+}
+
 static Block *block_new(const Scope *scope, MemoryPool *pool, size_t bytes,
                         const _Atomic bool *cancel)
 {
@@ -226,7 +235,7 @@ static Block *block_new(const Scope *scope, MemoryPool *pool, size_t bytes,
     size_t whole = sizeof(Block) + bytes;
     bool is_huge = whole >= (takes_huge_pages(scope, pool) ? 1 : 2) * PAGES_HUGE_BYTES;
     Block *block = memory_pool_alloc(pool, is_huge ? PAGES_HUGE_BYTES : alignof(Block), whole,
-                                     scope_data_bytes(scope), cancel, &home);
+                                     held_of_pool(scope, pool, whole), cancel, &home);
 
     if (block && is_huge && !memory_home_is_backing(home))
         pages_advise_huge(block, whole - whole % PAGES_HUGE_BYTES);
