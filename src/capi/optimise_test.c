@@ -194,6 +194,17 @@ static void dates_and_times_are_hash_keys(void **state UNUSED)
            "Hash Join");
 }
 
+/* Every shop is on offer, but only one item in fifty. */
+static void the_strictest_hash_key_comes_first(void **state UNUSED)
+{
+    run("create table sold as select i % 10 as shop, i % 5000 as item from generate_series(1, "
+        "20000) i");
+    run("create table offer as select i % 10 as shop, i as item from generate_series(1, 100) i");
+    run("analyze sold, offer");
+    expect(plan_of("select * from sold join offer using (shop, item)"),
+           "Hash Cond: ((sold.item = offer.item) AND (sold.shop = offer.shop))");
+}
+
 static void subqueries_become_joins(void **state UNUSED)
 {
     static const struct {
@@ -489,6 +500,7 @@ int main(void)
         cmocka_unit_test(small_subqueries_are_hashed_in_order),
         cmocka_unit_test(a_second_value_can_empty_a_range),
         cmocka_unit_test(dates_and_times_are_hash_keys),
+        cmocka_unit_test(the_strictest_hash_key_comes_first),
         cmocka_unit_test(subqueries_become_joins),
         cmocka_unit_test(subqueries_answer_as_before),
         cmocka_unit_test(conditions_move),

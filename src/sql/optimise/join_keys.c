@@ -4,6 +4,9 @@
 // something of the right one, both in a common type, are keys.
 #include "sql/optimise/optimise_int.h"
 
+/* Another key goes first only if it lets so many times fewer rows pass. */
+#define STRICTER_FACTOR 2
+
 typedef struct JoinSides {
     Optimiser *o;
     IdSet left, right;
@@ -129,6 +132,45 @@ static void split_conditions(Optimiser *o, Plan *plan)
     join->null_safe = any ? null_safe : NULL;
 }
 
+/* The share of the probe side's values of a key that the build side has. */
+static double present_share(Optimiser *o, const Plan *plan, uint32_t at)
+{
+    const JoinPlan *join = &plan->join;
+    const Expr *keys[] = {join->left_keys.data[at], join->right_keys.data[at]};
+    const Expr *built = keys[!join->build_left], *probed = keys[join->build_left];
+
+    if (built->kind != EXPR_COLUMN || probed->kind != EXPR_COLUMN ||
+        (built->type.oid != OID_INT4 && built->type.oid != OID_INT8))
+        return 1;
+    return MIN(expr_distinct(o, built, plan->children[!join->build_left]->rows_estimate) /
+                   expr_distinct(o, probed, plan->children[join->build_left]->rows_estimate),
+               1);
+}
+
+/* Scans test the first key in a bitmap, which is much cheaper than hashing all keys. */
+static void put_strictest_key_first(Optimiser *o, Plan *plan)
+{
+    JoinPlan *join = &plan->join;
+    uint32_t strictest = 0;
+
+    if (join->left_keys.count < 2 || join->null_safe || join_is_three_valued(o, join))
+        return;
+    double least = present_share(o, plan, 0) / STRICTER_FACTOR;
+    for (uint32_t i = 1; i < join->left_keys.count; i++) {
+        double share = present_share(o, plan, i);
+
+        if (share < least) {
+            least = share;
+            strictest = i;
+        }
+    }
+    Expr *left = join->left_keys.data[strictest], *right = join->right_keys.data[strictest];
+    join->left_keys.data[strictest] = join->left_keys.data[0];
+    join->right_keys.data[strictest] = join->right_keys.data[0];
+    join->left_keys.data[0] = left;
+    join->right_keys.data[0] = right;
+}
+
 void join_choose_keys(Optimiser *o, Plan *plan)
 {
     JoinPlan *join = &plan->join;
@@ -147,6 +189,7 @@ void join_choose_keys(Optimiser *o, Plan *plan)
                 mirrored && plan->children[0]->rows_estimate < plan->children[1]->rows_estimate;
         }
         join->method = JOIN_HASH;
+        put_strictest_key_first(o, plan);
         return;
     }
     join->method = JOIN_NESTED_LOOP;
