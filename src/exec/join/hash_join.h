@@ -6,6 +6,7 @@
 #ifndef DBASPOT_EXEC_JOIN_HASH_JOIN_H
 #define DBASPOT_EXEC_JOIN_HASH_JOIN_H
 
+#include "exec/join/hash_columns.h"
 #include "exec/join/hash_spill.h"
 #include "exec/join/hash_table.h"
 #include "exec/join/join.h"
@@ -37,6 +38,7 @@ typedef struct HashJoin {
     Expr *condition;                 /* all conjuncts: for unknown answers */
     Scope *kept_scope;               /* of a table that outlives the query; else NULL */
     HashTable table;
+    HashColumns columns;
     HashSpill spill;
 } HashJoin;
 
@@ -44,6 +46,16 @@ typedef struct HashJoin {
 static inline bool hash_join_drops_unmatched(const HashJoin *join)
 {
     return !join->keep_probe && (!join->marks || join->plan->join.type == JOIN_SEMI);
+}
+
+/* Equal keys of a dense table are the same numbers. So the build side's key can be taken from the
+   probe side's column. Returns its field, or UINT32_MAX if that is not possible. */
+static inline uint32_t hash_join_shared_field(const HashJoin *self)
+{
+    const Expr *key = self->probe_keys[0];
+    bool is_shared = self->table.dense && key->kind == EXPR_COLUMN && key->column.slot >= 0;
+
+    return is_shared ? self->key_fields[0] : UINT32_MAX;
 }
 
 static inline bool hash_join_spilled(const HashJoin *self)

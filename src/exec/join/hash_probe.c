@@ -22,27 +22,15 @@ typedef struct ProbeState {
     uint32_t *pair_rows; /* matches so far */
     Tuple *pair_tuples;
     uint32_t pairs;
-    /* The build side's column that has the same values as one of the probe side's; or none. */
-    uint32_t same_field, same_column;
+    /* Instead of the tuples, once the table has columns (hash_columns.h): */
+    const Vector *columns;
+    uint32_t *pair_places;
     bool notes_matches; /* somebody asks for them */
     uint8_t *matched;   /* by probe row; 2: unknown */
     Vector *out;        /* left columns, right columns */
     VectorBuffer *buffers;
     Vector *nulls; /* of the build side */
 } ProbeState;
-
-/* Equal keys of a dense table are the same numbers. */
-static void find_same_column(ProbeState *state)
-{
-    const HashJoin *self = state->self;
-    const Expr *key = self->probe_keys[0];
-
-    state->same_field = UINT32_MAX;
-    if (!self->table.dense || key->kind != EXPR_COLUMN || key->column.slot < 0)
-        return;
-    state->same_field = self->key_fields[0];
-    state->same_column = (uint32_t)key->column.slot;
-}
 
 static HashJoin *join_of(const Stage *probe)
 {
@@ -60,7 +48,6 @@ static Status probe_open(Worker *worker, Stage *stage, void **out)
 
     state->self = self;
     state->worker = worker;
-    find_same_column(state);
     state->notes_matches = self->keep_probe || self->marks || self->single || self->mark_build;
     TRY(key_eval_new(worker, self, false, &state->keys));
     if (residual->count)
@@ -73,6 +60,7 @@ static Status probe_open(Worker *worker, Stage *stage, void **out)
     state->rejected = scope_new_scratch(scope, uint32_t, (size_t)BATCH_ROWS_MAX * 2);
     state->pair_rows = scope_new_scratch(scope, uint32_t, BATCH_ROWS_MAX);
     state->pair_tuples = scope_new_scratch(scope, Tuple, BATCH_ROWS_MAX);
+    state->pair_places = state->candidates; /* which columns make needless */
     state->matched = scope_alloc(scope, BATCH_ROWS_MAX);
     state->out = scope_new_array(
         scope, Vector, self->build_plan->columns_count + self->probe_plan->columns_count + 1);
@@ -123,8 +111,11 @@ static void make_pairs(ProbeState *state, const Batch *in, uint32_t pairs, Batch
         memcpy(probe_columns(state), probe.columns,
                self->probe_plan->columns_count * sizeof(Vector));
     for (uint32_t i = 0; i < columns; i++) {
-        if (i == state->same_field)
-            build[i] = probe.columns[state->same_column];
+        if (i == hash_join_shared_field(self))
+            build[i] = probe.columns[self->probe_keys[0]->column.slot];
+        else if (state->columns)
+            vector_slice(&build[i], state->worker->batch, &state->columns[i], state->pair_places,
+                         pairs);
         else
             tuple_gather(&self->table.layout, i, state->pair_tuples, pairs, &state->buffers[i],
                          &build[i]);
@@ -188,6 +179,7 @@ static Status flush_pairs(ProbeState *state, const Batch *in)
     }
     if (!quiet)
         TRY(stage_emit(state->worker, &self->probe, &out));
+    TRY(hash_columns_note_matches(state->worker, self, pairs));
 done:
     return st;
 }
@@ -343,6 +335,43 @@ done:
     return st;
 }
 
+// --- dense tables ------------------------------------------------------------------------------
+
+/* The rows whose keys the table has, into pair_rows, with their places. Returns how many. */
+static uint32_t find_places(ProbeState *state)
+{
+    const HashTable table = state->self->table;
+    const KeyEval keys = state->keys;
+    uint32_t *rows = state->pair_rows, *places = state->pair_places, count = 0;
+
+    for (uint32_t i = 0; i < keys.count; i++) {
+        uint32_t row = keys.rows[i];
+
+        rows[count] = row;
+        places[count] = (uint32_t)keys.hashes[row];
+        count += hash_table_has_place(&table, keys.hashes[row]);
+    }
+    return count;
+}
+
+static Status find_matches(ProbeState *state, const Batch *in)
+{
+    HashJoin *self = state->self;
+
+    if (only_marks_build(state))
+        return mark_chains(state);
+    if (self->table.dense && one_is_enough(state) && !state->residual && !self->mark_build) {
+        for (uint32_t i = 0, count = find_places(state); i < count; i++)
+            state->matched[state->pair_rows[i]] = 1;
+        return OK;
+    }
+    state->columns = atomic_load_explicit(&self->columns.vectors, memory_order_acquire);
+    if (state->columns == NULL)
+        return walk_chains(state, in);
+    state->pairs = find_places(state);
+    return flush_pairs(state, in);
+}
+
 // --- unknown answers ----------------------------------------------------------------------------
 
 /* One probe row against tuples of the build side: is the condition unknown for any? */
@@ -479,7 +508,7 @@ static Status probe_batch(Worker *worker, Stage *stage, void *arg, const Batch *
         TRY(key_eval_run(worker, self, &state->keys, in));
     }
     memset(state->matched, 0, in->rows_count);
-    TRY(only_marks_build(state) ? mark_chains(state) : walk_chains(state, in));
+    TRY(find_matches(state, in));
     if (self->null_aware)
         TRY(find_unknown(state, in));
     if (self->marks)

@@ -64,6 +64,12 @@ static inline Tuple hash_table_chain(const HashTable *table, uint64_t hash)
     return (Tuple)(uintptr_t)(bucket & HASH_ADDRESS_MASK & has_tag);
 }
 
+/* Whether a dense table has a tuple at a place from hash_table_places. */
+static inline bool hash_table_has_place(const HashTable *table, uint64_t place)
+{
+    return table->ranks ? place != 0 : table->present[place / 64] >> place % 64 & 1;
+}
+
 static inline BuildTuple *build_tuple(Tuple tuple)
 {
     return (BuildTuple *)tuple;

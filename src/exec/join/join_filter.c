@@ -276,22 +276,15 @@ static uint32_t select_chained(const HashTable *from, const uint64_t *hashes, ui
     return kept;
 }
 
-/* The same, or a match among the tuples that were spilled. */
-static uint32_t select_of_spilled(const HashJoin *join, const uint64_t *hashes, uint32_t rows,
+/* Rows that may have a match in any partition. `marks` has room for each row. */
+static uint32_t select_of_spilled(const HashSpill *spill, const Batch *keys, uint64_t *marks,
                                   uint32_t *out)
 {
-    const HashTable table = join->table;
-    const HashBloom bloom = join->spill.bloom;
-    uint32_t kept = 0;
-
-    for (uint32_t row = 0; row < rows; row++) {
-        bool is_chained = hash_table_chain(&table, hashes[row]) != NULL;
-        bool is_spilled = hash_bloom_may_have(&bloom, hashes[row]);
-
-        out[kept] = row;
-        kept += is_chained | is_spilled;
-    }
-    return kept;
+    if (spill->has_number_marks)
+        key_bloom_number_marks(keys->columns, keys->rows_count, marks);
+    else
+        batch_hash(keys, keys->columns_count, marks);
+    return key_bloom_select(&spill->bloom, marks, keys->rows_count, out);
 }
 
 static bool tests_bits(const JoinFilterState *state)
@@ -329,11 +322,11 @@ bool join_filter_select(JoinFilterState *state, const Batch *in, uint32_t *out, 
     bool uses_bits = tests_bits(state);
     if (uses_bits) {
         kept = key_span_select(&table->span, table->present, keys.columns, in->rows_count, out);
+    } else if (hash_join_spilled(filter->join)) {
+        kept = select_of_spilled(&filter->join->spill, &keys, hashes, out);
     } else {
         batch_hash(&keys, filter->keys_count, hashes);
-        kept = hash_join_spilled(filter->join)
-                   ? select_of_spilled(filter->join, hashes, in->rows_count, out)
-                   : select_chained(table, hashes, in->rows_count, out);
+        kept = select_chained(table, hashes, in->rows_count, out);
     }
     state->rows_in += in->rows_count;
     state->rows_out += kept;

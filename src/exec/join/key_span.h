@@ -26,19 +26,23 @@ void key_span_distances(const KeySpan *span, const Vector *v, uint32_t rows, uin
 /* The rows whose distance has its bit set in `present`, and how many they are. */
 uint32_t key_span_select(const KeySpan *span, const uint64_t *present, const Vector *v,
                          uint32_t rows, uint32_t *out);
+
+static inline int64_t key_span_number(const TupleField *field, const uint8_t *tuple)
+{
+    const void *at = tuple + field->offset;
+
+    switch (field->phys) {
+    case PHYS_INT16: return *(const int16_t *)at;
+    case PHYS_INT32: return *(const int32_t *)at;
+    default: return *(const int64_t *)at;
+    }
+}
+
 /* The distance of a value that lies within. */
 static inline uint64_t key_span_distance(const KeySpan *span, const TupleField *field,
                                          const uint8_t *tuple)
 {
-    const void *at = tuple + field->offset;
-    int64_t value;
-
-    switch (field->phys) {
-    case PHYS_INT16: value = *(const int16_t *)at; break;
-    case PHYS_INT32: value = *(const int32_t *)at; break;
-    default: value = *(const int64_t *)at; break;
-    }
-    return (uint64_t)value - (uint64_t)span->low;
+    return (uint64_t)key_span_number(field, tuple) - (uint64_t)span->low;
 }
 
 #endif
