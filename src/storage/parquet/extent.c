@@ -22,8 +22,8 @@
         out->has_bounds = true;                \
     } while (0)
 
-/* Each lane has its own bounds, so that a comparison need not wait for the one before. */
-#define LANES 4
+/* Each lane has its own bounds, so that the loop over the lanes can be vectorized. */
+#define LANES 16
 #define EXTENT_FLOAT(T)                                                          \
     do {                                                                         \
         const T *at = values;                                                    \
@@ -36,7 +36,7 @@
             max[lane] = -INFINITY;                                               \
         }                                                                        \
         for (size_t groups = count / LANES; groups > 0; groups--, at += LANES) { \
-            _Pragma("GCC unroll 4") for (size_t lane = 0; lane < LANES; lane++)  \
+            _Pragma("GCC unroll 1") for (size_t lane = 0; lane < LANES; lane++)  \
             {                                                                    \
                 min[lane] = at[lane] < min[lane] ? at[lane] : min[lane];         \
                 max[lane] = at[lane] > max[lane] ? at[lane] : max[lane];         \
@@ -47,7 +47,7 @@
             least = at[i] < least ? at[i] : least;                               \
             greatest = at[i] > greatest ? at[i] : greatest;                      \
         }                                                                        \
-        _Pragma("GCC unroll 4") for (size_t lane = 0; lane < LANES; lane++)      \
+        _Pragma("GCC unroll 1") for (size_t lane = 0; lane < LANES; lane++)      \
         {                                                                        \
             least = MIN(least, min[lane]);                                       \
             greatest = MAX(greatest, max[lane]);                                 \
