@@ -8,6 +8,9 @@
 
 #include "base/bytes.h"
 
+/* How far from its estimated block a key is expected. */
+#define GUESS_BLOCKS 8u
+
 typedef struct Footer {
     File *file;
     const DirectoryPlace *places;
@@ -244,6 +247,27 @@ static int cut_prefix(Str *key, Str prefix)
     return order;
 }
 
+/* Evenly spread keys, such as serial numbers, lie near where their head suggests. Then the search
+   begins with those few blocks, which spares it most of its cache misses. */
+static void guess_blocks(const Directory *directory, uint64_t head, uint32_t *low, uint32_t *high)
+{
+    const uint64_t *heads = directory->heads;
+    uint32_t last = directory->blocks_count - 1;
+
+    if (last <= 2 * GUESS_BLOCKS || head <= heads[1] || head >= heads[last])
+        return;
+    double share = (double)(head - heads[1]) / (double)(heads[last] - heads[1]);
+    uint32_t guess = 1 + (uint32_t)(share * (last - 1));
+    uint32_t before = guess - MIN(guess, GUESS_BLOCKS), behind = MIN(guess + GUESS_BLOCKS, last);
+
+    __builtin_prefetch(&directory->first_rows[guess]);
+    __builtin_prefetch(&directory->pages[guess]);
+    if (heads[before] < head)
+        *low = before;
+    if (heads[behind] > head)
+        *high = behind;
+}
+
 /* The last block whose separator is not above the key. */
 static uint32_t block_of_key(const Directory *directory, Str key)
 {
@@ -253,6 +277,7 @@ static uint32_t block_of_key(const Directory *directory, Str key)
     if (order != 0)
         return order < 0 ? 0 : high - 1;
     uint64_t head = ros_key_head(key, 0);
+    guess_blocks(directory, head, &low, &high);
     while (high - low > 1) {
         uint32_t middle = low + (high - low) / 2;
         bool is_above = directory->heads[middle] > head;

@@ -4,6 +4,7 @@
 // as rows and decoded; the others are brought into the order of the row groups they belong to, so
 // that each group's chunks are pinned once, looked into, and their values put where they belong.
 // Few rows of a group whose chunks are not cached come from its row file instead. Any thread.
+#include "base/scratch.h"
 #include "storage/overflow/overflow.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/storage_core.h"
@@ -328,6 +329,23 @@ done:
     return st;
 }
 
+/* All rows were found as bytes, so they can be decoded in the order of their keys. */
+static Status decode_in_order(Ctx *ctx, Fetch *fetch, Batch *out)
+{
+    Str *rows = scope_new_scratch(fetch->scope, Str, fetch->rows_count);
+    uint32_t *keys = scope_new_scratch(fetch->scope, uint32_t, fetch->rows_count);
+
+    for (uint32_t i = 0; i < fetch->rows_count; i++) {
+        uint32_t place = fetch->places[fetch->rows_keys[i]];
+
+        rows[place] = fetch->rows[i];
+        keys[place] = fetch->rows_keys[i];
+    }
+    fetch->rows = rows;
+    fetch->rows_keys = keys;
+    return decode_rows(ctx, fetch, out);
+}
+
 /* --- one row -------------------------------------------------------------------------------- */
 
 /* Room for one value of a column. */
@@ -402,10 +420,12 @@ static Status get_rows(Ctx *ctx, const Snapshot *snapshot, RelationId relation, 
 {
     Status st = OK;
     uint32_t columns_count = row_codec_columns_count(fetch->codec);
-    Vector *columns = scope_new_array(fetch->scope, Vector, columns_count);
 
     TRY(find_all(ctx, snapshot, relation, fetch, count));
     uint32_t rows_count = count ? fetch->places[count - 1] + fetch->found[count - 1] : 0;
+    if (rows_count && rows_count == fetch->rows_count)
+        return decode_in_order(ctx, fetch, out);
+    Vector *columns = scope_new_array(fetch->scope, Vector, columns_count);
     for (uint32_t i = 0; i < columns_count; i++)
         vector_init_flat(&columns[i], fetch->scope, row_codec_column(fetch->codec, i)->type,
                          rows_count);
