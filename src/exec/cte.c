@@ -2,13 +2,13 @@
 //
 // Common table expressions: computed once, and read by any number of references. Most are complete
 // before the first reference reads. One is computed as its readers go if a row that nobody reads
-// would have an effect, if it may have no end, or if a subquery wants only its first rows.
+// would have an effect, if it may have no end, or if only its first rows may be wanted.
 #include "exec/cte.h"
 
 #include "exec/builders.h"
+#include "exec/demand/cte_demand.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/producer.h"
-#include "exec/fast_paths.h"
 #include "exec/join/invariant.h"
 #include "sql/plan/traits.h"
 
@@ -18,7 +18,7 @@ void query_add_cte(Query *query, CteSlot *slot)
     query->ctes = slot;
 }
 
-static const CteSlot *find_cte(const Query *query, uint32_t id)
+static CteSlot *find_cte(const Query *query, uint32_t id)
 {
     for (; query; query = query->parent) {
         for (CteSlot *slot = query->ctes; slot; slot = slot->next) {
@@ -36,8 +36,7 @@ typedef struct ReaderSearch {
     bool in_subquery;                 /* it may not run at all */
     bool any_stops;                   /* a reader of any common table expression may stop */
     bool is_read, stops, may_not_run; /* a reader of this one */
-    uint32_t readers;                 /* of this one */
-    bool reads_on_demand;             /* a reader of one that is known to be computed on demand */
+    bool has_effects;                 /* a reader of one whose slot has effects */
 } ReaderSearch;
 
 static void search_plan(ReaderSearch *search, const Plan *plan);
@@ -67,11 +66,10 @@ static void note_reader(ReaderSearch *search, uint32_t id)
     const CteSlot *slot = find_cte(search->query, id);
 
     search->is_read |= id == search->id;
-    search->readers += id == search->id;
     search->any_stops |= search->may_stop;
     search->stops |= id == search->id && search->may_stop;
     search->may_not_run |= id == search->id && search->in_subquery;
-    search->reads_on_demand |= slot && slot->producer;
+    search->has_effects |= slot && slot->has_effects;
 }
 
 /* The readers of a later definition come first: if one of them stops, so may the definition. */
@@ -107,12 +105,12 @@ bool query_has_cte_for(const Query *query, const Plan *plan)
     return search.is_read;
 }
 
-bool query_reads_cte_on_demand(const Query *query, const Plan *plan)
+bool query_reads_cte_with_effects(const Query *query, const Plan *plan)
 {
     ReaderSearch search = {.query = query};
 
     search_plan(&search, plan);
-    return search.reads_on_demand;
+    return search.has_effects;
 }
 
 uint64_t query_cte_rows(const Query *query, uint32_t id)
@@ -137,30 +135,25 @@ static bool is_computed_on_demand(const Query *query, const Plan *plan, const St
     if (!search.stops)
         return false;
     search_plan(&inside, definition);
-    return inside.reads_on_demand || pace_plan_has_effects(definition) ||
+    return inside.has_effects || pace_plan_has_effects(definition) ||
            plan_traits(definition).is_recursive;
 }
 
-static const Plan *first_source(const Plan *plan)
+/* For rows without effects, which are computed on demand only if that is likely to be faster. */
+static Status build_pure_definition(Query *query, const Plan *plan, const Stage *to, CteSlot *slot)
 {
-    while (plan->children[0])
-        plan = plan->children[0];
-    return plan;
-}
+    const Plan *definition = plan->children[0];
+    CteDemand demand = cte_demand(query, plan, to);
 
-/* Whether a subquery, which runs in one thread anyway, may want only the first rows. The only
-   reader must run once: one that is repeated could not hash rows that are still being computed. */
-static bool subquery_stops_early(const Query *query, const Plan *plan, const Stage *to)
-{
-    const Plan *source = first_source(plan->children[1]);
-    ReaderSearch search = {
-        .query = query, .id = plan->cte.id, .may_stop = pace_may_end_early(query, to)};
-
-    if (query->outer == NULL || query->producer || !query_has_fast_paths(query) ||
-        source->kind != PLAN_CTE_REF || source->cte.id != plan->cte.id)
-        return false;
-    search_plan(&search, plan->children[1]);
-    return search.stops && search.readers == 1 && !plan_is_volatile(plan);
+    if (demand == CTE_DEMAND_ALL) {
+        query->reads_tables = true; /* its readers cannot run ahead of this step */
+        return build_plan(query, definition, store_stage_new(query, slot->rows));
+    }
+    Status st =
+        producer_new_pure_part(query, definition, row_store_sink(slot->rows), &slot->producer);
+    if (demand == CTE_DEMAND_ONE_THREAD)
+        query->workers_max = 1;
+    return st;
 }
 
 Status build_cte(Query *query, const Plan *plan, Stage *to)
@@ -185,13 +178,10 @@ Status build_cte(Query *query, const Plan *plan, Stage *to)
     } else if (is_computed_on_demand(query, plan, to)) {
         TRY(producer_new_part(query, query->scope, definition, row_store_sink(slot->rows),
                               &slot->producer));
+        slot->has_effects = true;
         query->workers_max = 1; /* a subquery in any worker could be a reader */
-    } else if (subquery_stops_early(query, plan, to)) {
-        TRY(producer_new_pure_part(query, definition, row_store_sink(slot->rows), &slot->producer));
-        query->workers_max = 1;
     } else {
-        query->reads_tables = true; /* its readers cannot run ahead of this step */
-        TRY(build_plan(query, definition, store_stage_new(query, slot->rows)));
+        TRY(build_pure_definition(query, plan, to, slot));
     }
     query_add_cte(query, slot);
     TRY(build_plan(query, plan->children[1], to));
@@ -201,7 +191,7 @@ done:
 
 typedef struct GrowingSource {
     Source source;
-    const CteSlot *slot;
+    CteSlot *slot;
     const Stage *to;
     StoreReader reader;
 } GrowingSource;
@@ -213,18 +203,31 @@ static Status growing_begin(Worker *worker UNUSED, Source *source, uint32_t mors
     return OK;
 }
 
+/* A reader that was evaluated early may drop an error. The producer has lost rows then, so whoever
+   asks it again gets the same error. */
+static Status produce(Ctx *ctx, CteSlot *slot, uint64_t wanted)
+{
+    if (slot->failure)
+        return error_raise(ctx, slot->failure, "%s", slot->failure_message);
+    slot->failure = producer_run(slot->producer, wanted);
+    if (slot->failure)
+        slot->failure_message =
+            scope_printf(slot->rows->scope, "%s", ctx->error.message ? ctx->error.message : "");
+    return slot->failure;
+}
+
 /* A join may make all the rows that are wanted out of one, so it asks for one at a time. */
 static Status growing_next(Worker *worker, Source *source, void *state UNUSED, Batch *out)
 {
     Status st = OK;
     GrowingSource *self = (GrowingSource *)source;
-    const CteSlot *slot = self->slot;
+    CteSlot *slot = self->slot;
     uint64_t wanted = pace_rows(worker->query, self->to);
 
     store_reader_next(&self->reader, worker->batch, slot->rows, BATCH_ROWS_MAX, out);
     if (out->rows_count || wanted == 0)
         return OK;
-    TRY(producer_run(slot->producer, wanted == UINT64_MAX ? BATCH_ROWS_MAX : 1));
+    TRY(produce(worker->ctx, slot, wanted == UINT64_MAX ? BATCH_ROWS_MAX : 1));
     store_reader_next(&self->reader, worker->batch, slot->rows, BATCH_ROWS_MAX, out);
 done:
     return st;
@@ -237,7 +240,7 @@ static const SourceOps growing_ops = {.name = "growing store",
 
 Status build_cte_ref(Query *query, const Plan *plan, Stage *to)
 {
-    const CteSlot *slot = find_cte(query, plan->cte.id);
+    CteSlot *slot = find_cte(query, plan->cte.id);
 
     if (slot == NULL)
         return error_raise(query->ctx, E_INTERNAL, "no common table expression %u", plan->cte.id);

@@ -42,6 +42,7 @@ typedef struct MorselOutput {
 typedef struct Ordered {
     Pipeline *pipeline;
     Gate *gate;
+    uint32_t end;   /* the first morsel that is not run */
     Scope *passing; /* the caller's batch memory behind the gate */
     Mutex lock;     /* of what follows */
     Condition changed;
@@ -242,7 +243,7 @@ static int64_t take_locked(Ordered *ordered)
 {
     bool full = ordered->ready_bytes > ordered->ready_bytes_max;
 
-    if (ordered->taken < ordered->pipeline->morsels &&
+    if (ordered->taken < ordered->end &&
         ordered->taken < ordered->emitted + (full ? 1 : ordered->ahead))
         return ordered->taken++;
     return -1;
@@ -274,7 +275,7 @@ static Status run_helper(Worker *worker, Ordered *ordered)
     bool away = false;
 
     mutex_lock(&ordered->lock);
-    while (st == OK && !pipeline_stops(pipeline) && ordered->taken < pipeline->morsels) {
+    while (st == OK && !pipeline_stops(pipeline) && ordered->taken < ordered->end) {
         int64_t morsel = ordered->is_paused ? -1 : take_locked(ordered);
         if (morsel < 0) {
             await_change_locked(ordered, &away);
@@ -314,7 +315,7 @@ static Status run_caller(Worker *worker, Ordered *ordered)
     Pipeline *pipeline = ordered->pipeline;
 
     mutex_lock(&ordered->lock);
-    while (st == OK && ordered->emitted < pipeline->morsels && !pipeline_stops(pipeline))
+    while (st == OK && ordered->emitted < ordered->end && !pipeline_stops(pipeline))
         st = caller_turn_locked(worker, ordered);
     if (st != OK)
         atomic_store(&pipeline->query->failed, true);
@@ -341,27 +342,62 @@ static void drop_output(MorselOutput *output)
     }
 }
 
-Status gate_run(Query *query, Pipeline *pipeline, Gate *gate, uint32_t workers)
+static Status run_morsels(Pipeline *pipeline, Gate *gate, uint32_t workers, uint32_t first,
+                          uint32_t end)
 {
+    Query *query = pipeline->query;
     Ordered ordered = {.pipeline = pipeline,
                        .gate = gate,
+                       .end = end,
+                       .taken = first,
+                       .emitted = first,
                        .ahead = 1 + workers * MORSELS_AHEAD,
                        .ready_bytes_max = workers * READY_BYTES};
 
     if (query->env->work_mem)
         ordered.ready_bytes_max = MIN(ordered.ready_bytes_max, query->env->work_mem);
-    ordered.outputs = scope_new_array(query->scope, MorselOutput, pipeline->morsels);
+    ordered.outputs = scope_new_array(query->scope, MorselOutput, end);
     ordered.passing = scope_open(query->scope, "rows passing");
     mutex_init(&ordered.lock);
     condition_init(&ordered.changed);
     query->ordered = &ordered;
     Status st = query_parallel(query, workers, run_worker, &ordered);
     query->ordered = NULL;
-    for (uint32_t i = 0; i < pipeline->morsels; i++)
+    for (uint32_t i = first; i < end; i++)
         drop_output(&ordered.outputs[i]);
     scope_close(ordered.passing);
     condition_free(&ordered.changed);
     mutex_free(&ordered.lock);
+    return st;
+}
+
+Status gate_run(Pipeline *pipeline, Gate *gate, uint32_t workers)
+{
+    return run_morsels(pipeline, gate, workers, 0, pipeline->morsels);
+}
+
+static uint32_t morsels_to_continue(const Pipeline *pipeline)
+{
+    uint32_t done = pipeline->morsel_next;
+
+    return MIN(done, pipeline->morsels - done);
+}
+
+bool gate_can_continue(const Pipeline *pipeline)
+{
+    return !pipeline->in_morsel && morsels_to_continue(pipeline) > 1 &&
+           !pipeline->source->reads_ahead && !pipeline->source->cheap &&
+           gate_find(pipeline->first) != NULL;
+}
+
+Status gate_continue(Pipeline *pipeline, bool *has_ended)
+{
+    uint32_t first = pipeline->morsel_next, count = morsels_to_continue(pipeline);
+    uint32_t workers = MIN(pipeline->query->workers_max, count);
+    Status st = run_morsels(pipeline, gate_find(pipeline->first), workers, first, first + count);
+
+    pipeline->morsel_next = first + count;
+    *has_ended = pipeline_stops(pipeline) || first + count == pipeline->morsels;
     return st;
 }
 

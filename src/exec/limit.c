@@ -198,6 +198,18 @@ bool limit_is_among(const Stage *next)
     return next != NULL;
 }
 
+bool limit_cuts_rows(const Plan *limit)
+{
+    return limit->limit.limit && limit->limit.limit->kind != EXPR_CASE;
+}
+
+bool limit_cuts_among(const Stage *next)
+{
+    while (next && !(next->ops == &limit_ops && limit_cuts_rows(((const LimitStage *)next)->plan)))
+        next = next->next;
+    return next != NULL;
+}
+
 /* The first LIMIT from `next` on, except those that pass every row, as an open gate does. */
 static const LimitStage *find_limit(const Stage *next)
 {

@@ -8,6 +8,11 @@
 #include "exec/exec_int.h"
 
 bool limit_is_among(const Stage *next);
+/* Whether a LIMIT node has a number of rows. A barrier has none, and a one-time filter passes all
+   rows or none. */
+bool limit_cuts_rows(const Plan *limit);
+/* Whether there is such a LIMIT among the stages from `next` on. */
+bool limit_cuts_among(const Stage *next);
 /* True if there is a LIMIT 0 among the stages from `next` on: no row is wanted at all. */
 bool limit_is_zero(const Stage *next);
 /* Whether any LIMIT among them has all its rows. */

@@ -201,7 +201,7 @@ static Status pipeline_run(Query *query, void *arg)
     if (workers <= 1 || only_copies)
         st = run_alone(query, pipeline);
     else if (gate)
-        st = gate_run(query, pipeline, gate, workers);
+        st = gate_run(pipeline, gate, workers);
     else
         st = query_parallel(query, workers, run_unordered, pipeline);
     query->caller->position = query->positions_count; /* for rows that later steps push */

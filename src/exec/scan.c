@@ -241,7 +241,7 @@ static bool stops_early(const Query *query, const ScanSource *self)
 uint32_t scan_first_rows(const Worker *worker, const ScanSource *self)
 {
     const ScanPlan *scan = &self->plan->scan;
-    uint32_t rows = stops_early(worker->query, self)
+    uint32_t rows = worker == worker->query->caller && stops_early(worker->query, self)
                         ? limit_batch_rows(worker, self->to, 0, BATCH_ROWS_MAX)
                         : 0;
 
@@ -322,8 +322,9 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
 
     TRY(base_ranges(query, self));
     source->reads_ahead = relation_is_sharded(scan->table->relation_id);
+    bool reads_little = producer_runs_ahead(query) ? scan->stops_early : stops_early(query, self);
     if ((query->workers_max > 1 || learns_bound(self->to)) && self->ranges_count == 1 &&
-        !source->reads_ahead && !stops_early(query, self) && (rows < 0 || rows >= SPLIT_ROWS_MIN))
+        !source->reads_ahead && !reads_little && (rows < 0 || rows >= SPLIT_ROWS_MIN))
         TRY(table_split(query->ctx, query->scope, query->env->snapshot, &scan->table->relation,
                         self->ranges[0], query->workers_max * MORSELS_PER_WORKER, &self->ranges,
                         &self->ranges_count));

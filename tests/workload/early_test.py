@@ -5,7 +5,7 @@
     tests/workload/early_test.py DBASPOT
 
 A function counts its calls in a sequence. Their results are in tests/sql: routine/deferred_calls.slt,
-window/sorted_input.slt and subquery/extremes.slt.
+window/sorted_input.slt, subquery/extremes.slt and subquery/cte_first_rows.slt.
 """
 
 import os
@@ -58,6 +58,7 @@ VACUUM
 """
 
 SORTED = "SELECT * FROM event WHERE seen(id) ORDER BY at"
+KEPT = "WITH e AS MATERIALIZED (SELECT * FROM event WHERE seen(id)) "
 CURSOR = "DECLARE c CURSOR FOR {}; FETCH 500 FROM c"
 LOOP = "DO $$ DECLARE r record; BEGIN <<walk>> FOR r IN {} LOOP {}; END LOOP; END $$"
 # With the most calls that each may make.
@@ -92,9 +93,25 @@ CALLS = [
     ("SELECT (WITH e AS MATERIALIZED (SELECT n FROM event WHERE seen(id) AND kind = tiny.id % 5)"
      " SELECT n FROM e WHERE n > tiny.id LIMIT 1) FROM tiny WHERE id < 10", ROWS // 5),
     ("SELECT (SELECT max(at) FROM event WHERE seen(id) AND shop % 7 = tiny.id) FROM tiny WHERE id < 4", 10000),
+    (KEPT + "SELECT * FROM e LIMIT 10", 3000),
+    (KEPT + "SELECT * FROM e JOIN tiny ON tiny.id = e.n LIMIT 10", 3000),
+    (KEPT + ", f AS MATERIALIZED (SELECT id + n AS m FROM e) SELECT * FROM f LIMIT 10", 3000),
+    (KEPT + "SELECT (SELECT id FROM e WHERE n = tiny.id LIMIT 1) FROM tiny WHERE id < 10", 3000),
+    (KEPT + "SELECT EXISTS (SELECT FROM e)", 3000),
+    (KEPT + "SELECT * FROM e LIMIT 10000", 25000),
     ("SELECT id FROM place WHERE seen(id) ORDER BY p <-> point(5e4, 5e4) LIMIT 5", 2000),
     ("SET LOCAL ROLE tenant; SELECT min(at), max(at) FROM note", 2000),
     ("SET LOCAL ROLE tenant; SELECT id FROM note WHERE id % 10 = 0 ORDER BY at LIMIT 20", 5000),
+]
+
+KEPT_ROWS = "WITH e AS MATERIALIZED (SELECT * FROM event) "
+# With the most rows that each may read from tables.
+READS = [
+    ("SELECT * FROM node WHERE path ? '{a1.*,a2.b}'", 20),
+    ("SELECT sum(l.id) FROM event e, LATERAL (SELECT id FROM event WHERE shop = e.kind ORDER BY id LIMIT 1) l",
+     ROWS + 1000),
+    (KEPT_ROWS + "SELECT * FROM e LIMIT 10", 3000),
+    (KEPT_ROWS + "SELECT * FROM e LIMIT 30000", 60000),
 ]
 
 
@@ -109,10 +126,7 @@ def main() -> bool:
         for statement in SCHEMA.split(";\n"):
             peer.execute(statement)
         cases = [(text, calls(peer, text), most) for text, most in CALLS]
-        patterns = "SELECT * FROM node WHERE path ? '{a1.*,a2.b}'"
-        latest = "SELECT sum(l.id) FROM event e, LATERAL (SELECT id FROM event WHERE shop = e.kind ORDER BY id LIMIT 1) l"
-        cases.append((latest, sum(map(work.rows_read, work.explain(peer, latest))), ROWS + 1000))
-        cases.append((patterns, sum(map(work.rows_read, work.explain(peer, patterns))), 20))
+        cases += [(text, sum(map(work.rows_read, work.explain(peer, text))), most) for text, most in READS]
     failed = [case for case in cases if case[1] > case[2]]
     for text, count, most in failed:
         print(f"FAIL {count} instead of at most {most}: {text}")

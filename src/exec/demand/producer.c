@@ -4,6 +4,7 @@
 // producer.h.
 #include "exec/demand/producer.h"
 
+#include "exec/gate.h"
 #include "storage/write/writeset.h"
 
 struct Producer {
@@ -16,6 +17,7 @@ struct Producer {
     /* The parts that were made while its query was built. */
     Producer *parts, *next_part;
     bool is_built;
+    bool is_pure; /* see producer_new_pure_part */
 };
 
 static Status deliver(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
@@ -91,7 +93,17 @@ Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink
 
 Status producer_new_pure_part(Query *parent, const Plan *plan, ExecSink sink, Producer **out)
 {
-    return new_part(parent, parent->scope, parent->env, plan, sink, out);
+    Scope *scope = parent->scope;
+    const ExecEnv *env = parent->outer ? parent->env : env_without_later_writes(scope, parent->env);
+    Status st = new_part(parent, scope, env, plan, sink, out);
+
+    (*out)->is_pure = true;
+    return st;
+}
+
+bool producer_runs_ahead(const Query *query)
+{
+    return query->producer && query->producer->is_pure && query->workers_max > 1;
 }
 
 Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, const Plan *plan,
@@ -112,10 +124,16 @@ static Status advance(Producer *self)
     Step *step = self->step;
     Pipeline *pipeline = step_pipeline(step);
     bool has_ended = true;
-    Status st = pipeline && producer_rows_wanted(pipeline->first)
-                    ? pipeline_run_batch(pipeline, &has_ended)
-                    : query_run_step(self->query, step);
+    Status st;
 
+    if (pipeline == NULL || producer_rows_wanted(pipeline->first) == 0) {
+        st = query_run_step(self->query, step);
+    } else if (producer_runs_ahead(self->query) && gate_can_continue(pipeline)) {
+        self->wanted = UINT64_MAX;
+        st = gate_continue(pipeline, &has_ended);
+    } else {
+        st = pipeline_run_batch(pipeline, &has_ended);
+    }
     if (has_ended)
         self->step = step->next;
     return st;

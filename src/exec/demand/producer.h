@@ -15,8 +15,9 @@ Status producer_new(Query *query, const Plan *plan, ExecSink sink, Producer **ou
    not see what the statement writes. */
 Status producer_new_part(Query *parent, Scope *scope, const Plan *plan, ExecSink sink,
                          Producer **out);
-/* The same where nothing is written while `parent` runs. It keeps the parent's environment, and so
-   shares the invariants of the queries around it. */
+/* The same for a plan without effects, in a parent that writes nothing. It may run ahead of its
+   reader: the further it has come, the more morsels it takes at once, in parallel. In a subquery it
+   keeps the parent's environment, and so shares the invariants of the queries around it. */
 Status producer_new_pure_part(Query *parent, const Plan *plan, ExecSink sink, Producer **out);
 /* The same for a subquery of the worker's query, which has `row` as its innermost outer row. */
 Status producer_new_nested(Worker *worker, Scope *scope, const OuterFrame *row, const Plan *plan,
@@ -27,6 +28,8 @@ Status producer_new_built(Query *query, Status (*build)(Query *query, void *arg,
 /* Runs until the sink has got a row or there are no more. Expressions with effects are evaluated
    for at most `wanted` rows, but the sink may get more. */
 Status producer_run(Producer *producer, uint64_t wanted);
+/* Whether the query is a pure part, and has workers to share its morsels. */
+bool producer_runs_ahead(const Query *query);
 bool producer_has_ended(const Producer *producer);
 /* Runs to their end those of its parts that read tables, so that only expressions and row locks
    are left. *needs_all: the producer reads tables itself, and nothing was done. */

@@ -73,9 +73,8 @@ static Invariant *invariant_new(const Query *query, const Query *owner, const Fa
     self->fallback = fallback;
     mutex_init(&self->lock);
     self->rows_before_attempt = (uint64_t)MIN(rows, ROWS_READ_MAX);
-    /* Reading a common table expression that is computed on demand would have effects, and settings
-       can change while a cursor pauses. */
-    if (query_reads_cte_on_demand(query, fallback->invariant) ||
+    /* Settings can change while a cursor pauses. */
+    if (query_reads_cte_with_effects(query, fallback->invariant) ||
         (owner->producer && plan_reads_settings(fallback->node)))
         self->rows_before_attempt = UINT64_MAX;
     return self;
