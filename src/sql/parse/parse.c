@@ -468,8 +468,32 @@ static void use_expression(Parse *p, List *parsed, void *out)
     *(AstNode **)out = parse_expr(p, linitial_node(ResTarget, select->targetList)->val);
 }
 
+/* Whether the text can only be a column's name, as it stands. */
+static bool is_bare_name(Str text)
+{
+    if (text.len == 0 || text.len >= NAMEDATALEN)
+        return false;
+    for (size_t i = 0; i < text.len; i++) {
+        char c = text.ptr[i];
+
+        if (!(c >= 'a' && c <= 'z') && c != '_' && !(i > 0 && c >= '0' && c <= '9'))
+            return false;
+    }
+    SqlKeyword keyword = sql_keyword(text);
+    return keyword == SQL_KEYWORD_NONE || keyword == SQL_KEYWORD_UNRESERVED;
+}
+
 Status sql_parse_expr(Ctx *ctx, Scope *scope, Str text, AstNode **out)
 {
+    /* Most partition keys are such names, and every planning binds them several times. */
+    if (is_bare_name(text)) {
+        AstColumnRef *column = ast_new(scope, AST_COLUMN_REF, AstColumnRef, 0);
+
+        column->path = (AstNames){.items = scope_new(scope, Str), .count = 1};
+        column->path.items[0] = str_copy(scope, text);
+        *out = &column->node;
+        return OK;
+    }
     return with_grammar(ctx, scope, text, RAW_PARSE_PLPGSQL_EXPR, use_expression, out);
 }
 
