@@ -5,13 +5,16 @@
 // SETOP_ENOUGH: the rows of the first input are held back. If they reach its LIMIT they are the
 // result; otherwise they are dropped.
 // SETOP_ATTEMPT: likewise, but they are the result if the first input ends within its budget.
-// SETOP_HEAD: they are passed on at once. If the reader wants more, the second input follows. Both
-// are sorted, and the node above drops the rows that do not come after the head's last one.
-// Counting them would not do, since a changed setting can change what a cursor's conditions select.
+// If it runs for many outer rows, the attempts end once they have cost as much as hashing the
+// second. SETOP_HEAD: they are passed on at once. If the reader wants more, the second input
+// follows. Both are sorted, and the node above drops the rows that do not come after the head's
+// last one. Counting them would not do, since a changed setting can change what a cursor's
+// conditions select.
 #include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "exec/demand/presorted.h"
 #include "exec/eval/eval.h"
+#include "exec/join/invariant.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
 
@@ -64,6 +67,7 @@ static Status attempt(Query *query, void *arg)
     if (st == OK)
         st = query_execute(own);
     scope_close(scope);
+    invariant_note_work(query, self->plan->children[1], (uint64_t)(granted - left));
     if (st == OK) {
         self->choice->next = *self->behind_rest;
     } else if (st == STATUS_TO_POOL && (left < 0 || query->budget == NULL)) {
@@ -152,7 +156,12 @@ Status build_enough(Query *query, const Plan *plan, Stage *to)
     Enough *self = scope_new(query->scope, Enough);
     const Plan *limit = plan->children[0];
     bool is_head = plan->setop.op == SETOP_HEAD, is_attempt = plan->setop.op == SETOP_ATTEMPT;
+    bool is_kept = false;
 
+    if (is_attempt)
+        TRY(invariant_has_table(query, plan->children[1], &is_kept));
+    if (is_kept)
+        return build_plan(query, plan->children[1], to);
     while (limit->kind == PLAN_PROJECT)
         limit = limit->children[0];
     ASSERT(is_attempt || limit->kind == PLAN_LIMIT);

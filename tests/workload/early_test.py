@@ -104,6 +104,7 @@ CALLS = [
     ("SET LOCAL ROLE tenant; SELECT id FROM note WHERE id % 10 = 0 ORDER BY at LIMIT 20", 5000),
 ]
 
+LATEST = "SELECT (SELECT max(at) FROM event WHERE n % 150 = tiny.id % 150) FROM tiny WHERE "
 KEPT_ROWS = "WITH e AS MATERIALIZED (SELECT * FROM event) "
 # With the most rows that each may read from tables.
 READS = [
@@ -112,6 +113,9 @@ READS = [
      ROWS + 1000),
     (KEPT_ROWS + "SELECT * FROM e LIMIT 10", 3000),
     (KEPT_ROWS + "SELECT * FROM e LIMIT 30000", 60000),
+    (LATEST + "id = 77", 5000),
+    # One outer row is expected. The searches end once they have cost as much as reading the table.
+    (LATEST + "id + 0 = id AND id * 1 = id", ROWS + 20000),
 ]
 
 

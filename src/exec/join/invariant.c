@@ -269,3 +269,31 @@ Status invariant_rows(Query *query, const Plan *plan, RowStore **out)
     *out = self && self->is_complete ? self->rows : NULL;
     return st;
 }
+
+// --- as the second input of an attempt -----------------------------------------------------------
+
+static Invariant *find_lookup_table(Query *query, const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT)
+        plan = plan->children[0];
+    const Fallback *fallback = plan_fallback(plan);
+
+    return fallback && fallback->kind == FALLBACK_KEEP_TABLE ? find(query, fallback) : NULL;
+}
+
+void invariant_note_work(Query *query, const Plan *plan, uint64_t work)
+{
+    Invariant *self = find_lookup_table(query, plan);
+
+    if (self)
+        self->rows_read += work;
+}
+
+Status invariant_has_table(Query *query, const Plan *plan, bool *out)
+{
+    Invariant *self = find_lookup_table(query, plan);
+    Status st = self ? attempt_if_due(query, self) : OK;
+
+    *out = self && self->is_complete;
+    return st;
+}

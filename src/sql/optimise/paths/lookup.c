@@ -226,11 +226,15 @@ void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *righ
         return;
     node.method = JOIN_NESTED_LOOP;
     node.probe = find_probe(o, rel, &conditions);
-    if (node.probe == NULL || probe_cost(node.probe) > cost_max)
+    if (node.probe == NULL)
         return;
-    node.cost = left->cost + left->rows * probe_cost_in_join(g, left, node.probe) * PROBE_RISK;
-    /* A search that gives up computes the whole relation once. */
+    /* Searches that take too long, alone or together, give way to computing the whole relation
+       once. So they need no margin for wrong estimates. */
     bool is_bounded = node.probe->kind == PLAN_SETOP && node.probe->setop.op == SETOP_ATTEMPT;
+    if (!is_bounded && probe_cost(node.probe) > cost_max)
+        return;
+    double each = probe_cost_in_join(g, left, node.probe);
+    node.cost = left->cost + left->rows * (is_bounded ? each : each * PROBE_RISK);
     if (!is_bounded && best->left && left->left && left->rows < DOUBTED_RUNS &&
         !paths_are_forced(o))
         node.cost += (DOUBTED_RUNS - left->rows) * whole_reads_cost(o, node.probe);
