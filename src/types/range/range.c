@@ -9,6 +9,9 @@
 #include "types/compare.h"
 #include "types/datetime.h"
 #include "types/key.h"
+#include "types/numeric.h"
+
+#define DIRECTORY_BYTES_MIN 1024
 
 enum { BOUND_INCLUSIVE = 1, BOUND_INFINITE = 2 };
 
@@ -85,47 +88,131 @@ static const char *bound_end(const char *at)
     return at + 1 + sizeof length + length;
 }
 
+static bool has_varying_bounds(Oid bound_type)
+{
+    return phys_has_payload(type_phys(sql_type(bound_type)));
+}
+
+/* How many of the `max` spans from `at` have bounds as long as those of the first. Numerics nearly
+   always do, and these loads do not wait for each other. REQUIRES: all of them would fit. */
+static size_t count_alike(const char *at, size_t span_bytes, size_t max)
+{
+    const char *lower = at + 1, *upper = bound_end(at) + 1;
+    size_t count = 1;
+
+    while (count < max && memcmp(lower + count * span_bytes, lower, sizeof(uint32_t)) == 0 &&
+           memcmp(upper + count * span_bytes, upper, sizeof(uint32_t)) == 0)
+        count++;
+    return count;
+}
+
 /* Passes up to `count` spans, but never the last one. Only the outermost bounds can be infinite, so
    with a type of fixed width all spans between them have one size. */
 static void skip_spans(RangeReader *reader, size_t count)
 {
     const char *at = reader->rest.ptr, *end = at + reader->rest.len;
-    PhysType phys = type_phys(sql_type(reader->bound_type));
+    bool is_fixed = !has_varying_bounds(reader->bound_type);
 
-    for (; count > 0 && at < end; count--) {
-        const char *next = bound_end(bound_end(at));
+    while (count > 0 && at < end) {
+        size_t span_bytes = (size_t)(bound_end(bound_end(at)) - at), passed = 1;
 
-        if (next >= end)
+        if (at + span_bytes >= end)
             break;
-        if (!phys_has_payload(phys) && !(*at & BOUND_INFINITE)) {
-            size_t span_bytes = (size_t)(next - at);
-            at += MIN(count, (size_t)(end - at - 1) / span_bytes) * span_bytes;
-            break;
+        if (!(*at & BOUND_INFINITE)) {
+            size_t max = MIN(count, (size_t)(end - at - 1) / span_bytes);
+            passed = is_fixed ? max : count_alike(at, span_bytes, max);
         }
-        at = next;
+        at += passed * span_bytes;
+        count -= passed;
     }
     reader->rest = str_make(at, (size_t)(end - at));
 }
 
-/* The step grows until it goes too far, and is halved from then on. */
+bool range_needs_directory(Str bytes)
+{
+    return bytes.len >= DIRECTORY_BYTES_MIN && has_varying_bounds(range_read(bytes).bound_type);
+}
+
+void range_directory(Scope *scope, Str bytes, RangeDirectory *out)
+{
+    const char *end = bytes.ptr + bytes.len;
+
+    for (const char *at = range_read(bytes).rest.ptr; at < end; at = bound_end(bound_end(at)))
+        array_push(scope, out, at);
+}
+
+/* The order of a stored bound's value and another, if both are plain numerics; else 0. It spares
+   searches the making of a Datum. */
+static int compare_numeric_at(const char *at, const char *end, const Datum *value)
+{
+    Numeric stored;
+
+    if (value->type.oid != OID_NUMERIC || value->is_null || type_is_scaled(value->type) ||
+        (size_t)(end - at) != 1 + sizeof(uint32_t) + sizeof stored)
+        return 0;
+    memcpy(&stored, end - sizeof stored, sizeof stored);
+    return numeric_compare(&stored, &value->numeric);
+}
+
+/* Passes the next span. REQUIRES: there is one. */
+static bool ends_below(RangeReader *reader, const RangeBound *bound)
+{
+    const char *end = reader->rest.ptr + reader->rest.len;
+    const char *upper_at = bound_end(reader->rest.ptr), *next = bound_end(upper_at);
+    int order = compare_numeric_at(upper_at, next, &bound->value);
+
+    if (order) {
+        reader->rest = str_make(next, (size_t)(end - next));
+        return order < 0;
+    }
+    reader->rest = str_make(upper_at, (size_t)(end - upper_at));
+    RangeBound upper = read_bound(reader, false);
+    return range_compare_bounds(&upper, bound) < 0;
+}
+
+static void skip_by_directory(RangeReader *reader, const RangeBound *bound)
+{
+    const char *end = reader->rest.ptr + reader->rest.len;
+    uint32_t low = 0, high = reader->directory->count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        const char *at = reader->directory->data[middle];
+        RangeReader probe = *reader;
+
+        probe.rest = str_make(at, (size_t)(end - at));
+        if (at < reader->rest.ptr) {
+            low = middle + 1;
+        } else if (ends_below(&probe, bound)) {
+            low = middle + 1;
+            *reader = probe;
+        } else {
+            high = middle;
+        }
+    }
+}
+
+/* The step grows until it goes too far, and is halved from then on. Where each span has to be
+   stepped over, going too far is dear, so the step stays short. */
 void range_skip_below(RangeReader *reader, const RangeBound *bound)
 {
-    enum { GROWTH = 8 }; /* a power of two */
+    enum { GROWTH = 8, VARYING_STEP_MAX = 64 }; /* powers of two */
+    size_t step_max = has_varying_bounds(reader->bound_type) ? VARYING_STEP_MAX : SIZE_MAX;
     bool is_growing = true;
 
     for (size_t step = 1; step > 0 && reader->rest.len > 0;) {
         RangeReader probe = *reader;
 
+        if (step > 1 && reader->directory) {
+            skip_by_directory(reader, bound);
+            return;
+        }
         skip_spans(&probe, step - 1);
-        const char *upper_at = bound_end(probe.rest.ptr);
-        probe.rest = str_make(upper_at, probe.rest.len - (size_t)(upper_at - probe.rest.ptr));
-        RangeBound upper = read_bound(&probe, false);
-
-        if (range_compare_bounds(&upper, bound) < 0)
+        if (ends_below(&probe, bound))
             *reader = probe;
         else
             is_growing = false;
-        step = is_growing ? step * GROWTH : step / 2;
+        step = is_growing ? MIN(step * GROWTH, step_max) : step / 2;
     }
 }
 

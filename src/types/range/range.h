@@ -56,13 +56,20 @@ static inline Oid user_range_bound_type(Oid type)
  * none. */
 Oid range_type_over(Oid subtype);
 
+/* Where each span of one value begins. Without it, bounds that vary in length are stepped over. */
+typedef ARRAY(const char *) RangeDirectory;
+void range_directory(Scope *scope, Str bytes, RangeDirectory *out);
+/* Whether the value is long, and its bounds may vary in length. */
+bool range_needs_directory(Str bytes);
+
 typedef struct RangeReader {
     Oid bound_type;
     Str rest;
+    const RangeDirectory *directory; /* may be NULL */
 } RangeReader;
 RangeReader range_read(Str bytes);
 bool range_next(RangeReader *reader, RangeSpan *out);
-/* Passes the spans that end below `bound`, with a logarithmic number of comparisons. */
+/* Passes the spans that end below `bound`. It compares only a few of them. */
 void range_skip_below(RangeReader *reader, const RangeBound *bound);
 /* Appends the spans of a value. */
 void range_spans(Scope *scope, Str bytes, RangeSpans *out);
