@@ -25,6 +25,8 @@ VIEWS = {
     "joined": "select a.g, a.x, b.p from a join b on a.g = b.id where b.p < 40",
     "grouped": "select g, count(*) c, count(x) cx, sum(n) sn, avg(n) an, sum(x) sx, avg(x) ax,"
                " sum(f) sf, avg(f) af, min(n) lo, max(s) hi from a group by g",
+    "picked": "select s, g, 7 seven, x from (select g, x, s from a) t",
+    "summed": "select sum(x) sx, g, 'all' part, count(*) c, sum(2) two, max(s) hi from a group by g",
     "total": "select count(*) g, min(id), max(id), sum(id::int8) filter (where n < 50) from a",
     "triple": "select b.g, tag, sum(n * p), avg(span), max(p) - min(n) d from a, b, c"
               " where a.g = b.id and b.g = c.g group by 1, 2 having count(*) > 2",

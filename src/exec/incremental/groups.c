@@ -225,7 +225,7 @@ static Status reread_stale(Maintenance *m)
     }
     if (stale.count == 0)
         return OK;
-    TRY(view_query_bind(m->ctx, m->scope, &m->env, m->view, &query));
+    TRY(view_query_bind_again(m, m->scope, &query));
     for (uint32_t i = 0; i < groups->keys_count; i++) {
         Expr *condition =
             key_condition(m->scope, query.aggregate->aggregate.groups.data[i], i, &stale);
@@ -298,6 +298,22 @@ done:
     return st;
 }
 
+/* Passes the aggregate's output through HAVING and the select list. */
+static Status write_results(Maintenance *m, const Batch *results)
+{
+    Status st = OK;
+    ViewQuery query;
+    Batch picked;
+
+    if (view_query_pick(m, m->scratch, m->shape.aggregate, results, &picked))
+        return write_rows(m, m->ctx, &picked);
+    TRY(view_query_bind_again(m, m->scratch, &query));
+    view_query_replace(&query, query.aggregate, results);
+    TRY(view_query_run(m, &query, &(ExecSink){write_rows, m}));
+done:
+    return st;
+}
+
 static Status write_state(Maintenance *m, Group *group)
 {
     Status st = OK;
@@ -329,7 +345,6 @@ Status groups_finish(Maintenance *m)
 {
     Status st = OK;
     Groups *groups = m->groups;
-    ViewQuery query;
     Batch results;
 
     TRY(reread_stale(m));
@@ -339,11 +354,8 @@ Status groups_finish(Maintenance *m)
         groups->writing = groups->all.data + first;
         TRY(ctx_check_cancel(m->ctx));
         TRY(make_results(m, m->scratch, count, &results));
-        if (results.rows_count) {
-            TRY(view_query_bind(m->ctx, m->scratch, &m->env, m->view, &query));
-            view_query_replace(&query, query.aggregate, &results);
-            TRY(view_query_run(m, &query, &(ExecSink){write_rows, m}));
-        }
+        if (results.rows_count)
+            TRY(write_results(m, &results));
         for (uint32_t g = 0; g < count; g++)
             TRY(write_state(m, groups->writing[g]));
     }

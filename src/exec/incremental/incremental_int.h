@@ -18,6 +18,7 @@ enum { STATE_GROUP = 'g', STATE_LOG = 'l', STATE_META = 'm' };
 /* A freshly bound copy of the view's query. Running it consumes it. */
 typedef struct ViewQuery {
     Scope *scope;
+    AstNode *tree;
     BindEnv bind;
     PlannedStatement statement;
     Plan *aggregate; /* NULL: the view has none */
@@ -73,6 +74,8 @@ Status incremental_corrupt(Ctx *ctx);
 
 Status view_query_bind(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
                        ViewQuery *out);
+/* Another copy of m->shape. */
+Status view_query_bind_again(const Maintenance *m, Scope *scope, ViewQuery *out);
 /* Replaces a node with rows, which have one more column than the node: the tag. */
 void view_query_replace(ViewQuery *query, Plan *node, const Batch *rows);
 /* Gives the group keys and one argument for each aggregate, followed by the tags. */
@@ -80,6 +83,10 @@ Status view_query_run_input(Maintenance *m, ViewQuery *query, ExprList condition
                             const ExecSink *sink);
 /* Gives the view's columns, followed by the tags. */
 Status view_query_run(Maintenance *m, ViewQuery *query, const ExecSink *sink);
+/* What these two would give with `rows` in place of a node of m->shape: the aggregate's input for a
+   scan below it, else the view's columns. False if that takes more than picking columns. */
+bool view_query_pick(const Maintenance *m, Scope *scope, const Plan *node, const Batch *rows,
+                     Batch *out);
 
 // --- view_store.c -------------------------------------------------------------------------------
 

@@ -47,8 +47,14 @@ static Status add_term(Maintenance *m, const Batch *deltas, uint32_t scans)
     Term term = {m, (uint32_t)__builtin_popcount(scans)};
     ExecSink sink = {add_rows, &term};
     ViewQuery query;
+    Batch picked;
 
-    TRY(view_query_bind(m->ctx, scope, &m->env, m->view, &query));
+    if (scans == 1 &&
+        view_query_pick(m, scope, m->shape.scans[0], delta_of(m, deltas, 0), &picked)) {
+        st = add_rows(&term, m->ctx, &picked);
+        goto done;
+    }
+    TRY(view_query_bind_again(m, scope, &query));
     for (uint32_t i = 0; i < query.scans_count; i++) {
         if (scans >> i & 1)
             view_query_replace(&query, query.scans[i], delta_of(m, deltas, i));

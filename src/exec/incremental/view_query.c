@@ -2,12 +2,12 @@
 //
 // Runs variants of a view's query in which scans or the aggregate are replaced with given rows.
 // Each variant is bound and optimised anew, so its joins are planned for the actual number of
-// changes.
+// changes. A variant that would only pick columns of the given rows needs no plan.
 #include "catalog/fill_time.h"
 #include "catalog/security/policy.h"
 #include "exec/incremental/incremental_int.h"
 #include "exec/internal.h"
-#include "sql/parse/parse.h"
+#include "sql/stored/stored.h"
 
 static void find_scans(ViewQuery *query, Plan *plan)
 {
@@ -19,12 +19,12 @@ static void find_scans(ViewQuery *query, Plan *plan)
     find_scans(query, plan->children[1]);
 }
 
-Status view_query_bind(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
-                       ViewQuery *out)
+/* `tree` is NULL if the query has not been parsed yet. */
+static Status bind_tree(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
+                        AstNode *tree, ViewQuery *out)
 {
     Status st = OK;
     Oid *path = scope_new_array(scope, Oid, 2);
-    AstList statements;
 
     path[0] = OID_SCHEMA_PG_CATALOG;
     path[1] = view->object.schema;
@@ -39,9 +39,10 @@ Status view_query_bind(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *
                                 .view = view->definition,
                                 .stored = true,
                                 .defines = true}};
-    TRY(sql_parse(ctx, scope, view->definition->query_sql, &statements));
-    TRY(sql_bind(ctx, scope, &out->bind, ((const AstStatement *)statements.items[0])->body,
-                 &out->statement));
+    if (tree == NULL)
+        TRY(stored_parse_query(ctx, scope, view->definition->query_sql, &tree));
+    out->tree = tree;
+    TRY(sql_bind(ctx, scope, &out->bind, tree, &out->statement));
     /* The owner's privileges are checked when a statement that reads the view is bound. */
     out->statement.authorized = true;
     Plan *plan = out->statement.plan;
@@ -58,6 +59,17 @@ Status view_query_bind(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *
                                 "an incremental materialized view"));
 done:
     return st;
+}
+
+Status view_query_bind(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
+                       ViewQuery *out)
+{
+    return bind_tree(ctx, scope, env, view, NULL, out);
+}
+
+Status view_query_bind_again(const Maintenance *m, Scope *scope, ViewQuery *out)
+{
+    return bind_tree(m->ctx, scope, &m->env, m->view, m->shape.tree, out);
 }
 
 static void add_columns(Scope *scope, Plan *plan, const PlanColumn *more, uint32_t count)
@@ -151,32 +163,102 @@ static Expr *argument_of(Scope *scope, const Expr *agg)
     return choice;
 }
 
+static ExprList aggregate_inputs(Scope *scope, const AggregatePlan *aggregate)
+{
+    ExprList inputs = {0};
+
+    for (uint32_t i = 0; i < aggregate->groups.count; i++)
+        array_push(scope, &inputs, aggregate->groups.data[i]);
+    for (uint32_t i = 0; i < aggregate->aggs.count; i++)
+        array_push(scope, &inputs, argument_of(scope, aggregate->aggs.data[i]));
+    return inputs;
+}
+
+static ExprList view_columns(Scope *scope, const PlannedStatement *statement)
+{
+    ExprList columns = {0};
+
+    for (uint32_t i = 0; i < statement->result_columns_count; i++)
+        array_push(scope, &columns, reference(scope, &statement->plan->columns[i]));
+    return columns;
+}
+
 Status view_query_run_input(Maintenance *m, ViewQuery *query, ExprList conditions,
                             const ExecSink *sink)
 {
-    const AggregatePlan *aggregate = &query->aggregate->aggregate;
     Plan *input = query->aggregate->children[0];
-    ExprList outputs = {0};
 
-    for (uint32_t i = 0; i < aggregate->groups.count; i++)
-        array_push(query->scope, &outputs, aggregate->groups.data[i]);
-    for (uint32_t i = 0; i < aggregate->aggs.count; i++)
-        array_push(query->scope, &outputs, argument_of(query->scope, aggregate->aggs.data[i]));
     if (conditions.count) {
         Plan *filter = plan_new(query->scope, PLAN_FILTER, 0);
         filter->filter.conditions = conditions;
         filter->children[0] = input;
         input = filter;
     }
-    return run(m, query, input, outputs, sink);
+    return run(m, query, input, aggregate_inputs(query->scope, &query->aggregate->aggregate), sink);
 }
 
 Status view_query_run(Maintenance *m, ViewQuery *query, const ExecSink *sink)
 {
-    Plan *plan = query->statement.plan;
-    ExprList outputs = {0};
+    return run(m, query, query->statement.plan, view_columns(query->scope, &query->statement),
+               sink);
+}
 
-    for (uint32_t i = 0; i < query->statement.result_columns_count; i++)
-        array_push(query->scope, &outputs, reference(query->scope, &plan->columns[i]));
-    return run(m, query, plan, outputs, sink);
+// --- without a plan -----------------------------------------------------------------------------
+
+/* Follows an expression over `plan` down through projections. False unless it is a constant or one
+   of the columns of `node`, which `rows` stands for. */
+static bool pick_column(Scope *scope, const Plan *plan, const Expr *expr, const Plan *node,
+                        const Batch *rows, Vector *out)
+{
+    while (expr->kind == EXPR_COLUMN) {
+        uint32_t at = 0;
+
+        while (at < plan->columns_count && plan->columns[at].id != expr->column.id)
+            at++;
+        if (at == plan->columns_count)
+            return false;
+        if (plan == node) {
+            *out = rows->columns[at];
+            return type_equal(out->type, expr->type);
+        }
+        expr = plan->project.exprs.data[at];
+        plan = plan->children[0];
+    }
+    if (expr->kind == EXPR_CONST)
+        datum_to_vector(&expr->constant, scope, out);
+    return expr->kind == EXPR_CONST;
+}
+
+static bool pick_columns(Scope *scope, const Plan *plan, ExprList exprs, const Plan *node,
+                         const Batch *rows, Batch *out)
+{
+    const Plan *source = plan;
+
+    while (source->kind == PLAN_PROJECT)
+        source = source->children[0];
+    if (source != node || rows->rows_count > BATCH_ROWS_MAX)
+        return false;
+    *out =
+        (Batch){rows->rows_count, exprs.count + 1, scope_new_array(scope, Vector, exprs.count + 1)};
+    out->columns[exprs.count] = rows->columns[node->columns_count];
+    for (uint32_t i = 0; i < exprs.count; i++) {
+        if (!pick_column(scope, plan, exprs.data[i], node, rows, &out->columns[i]))
+            return false;
+    }
+    return true;
+}
+
+bool view_query_pick(const Maintenance *m, Scope *scope, const Plan *node, const Batch *rows,
+                     Batch *out)
+{
+    const ViewQuery *query = &m->shape;
+    const Plan *aggregate = query->aggregate;
+
+    if (m->env.snapshot->no_fast_paths)
+        return false;
+    if (aggregate && node != aggregate)
+        return pick_columns(scope, aggregate->children[0],
+                            aggregate_inputs(scope, &aggregate->aggregate), node, rows, out);
+    return pick_columns(scope, query->statement.plan, view_columns(scope, &query->statement), node,
+                        rows, out);
 }
