@@ -78,8 +78,8 @@ const TypeInfo *type_by_name(Str name)
 {
     Str element = name;
 
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        if (str_is(name, rows[i].name))
+    for (size_t i = 0; name.len && i < ARRAY_COUNT(rows); i++) {
+        if (rows[i].name[0] == name.ptr[0] && str_is(name, rows[i].name))
             return &rows[i];
     }
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {

@@ -19,8 +19,8 @@
 #include "sql/bind/security/policies.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/deparse.h"
-#include "sql/parse/parse.h"
 #include "sql/plan/leakproof.h"
+#include "sql/stored/parse_cache.h"
 #include "sql/stored/stored.h"
 
 void bind_use_table(Binder *b, Oid table, TableLock mode)
@@ -421,16 +421,14 @@ Status bind_view_query(Binder *b, const View *view, BoundQuery *out)
 {
     Status st = OK;
     ViewPlace place;
-    AstList statements;
+    ParseCache *cache =
+        b->env->trace ? NULL : b->env->parsed; /* a trace goes by nodes' addresses */
+    const AstNode *query;
 
     bind_enter_view(b, view, &place);
     if (b->views_depth > BIND_VIEWS_MAX)
         FAIL(b->ctx, E_STATEMENT_TOO_COMPLEX, "views are nested more than %d deep", BIND_VIEWS_MAX);
-    TRY(sql_parse(b->ctx, b->scope, view->query_sql, &statements));
-    if (statements.count != 1)
-        FAIL(b->ctx, E_DATA_CORRUPTED, "view \"%.*s\" holds %u statements",
-             STR_ARGS(view->object.name), statements.count);
-    const AstNode *query = ((const AstStatement *)statements.items[0])->body;
+    TRY(parse_cache_view(b->ctx, cache, b->scope, view->query_sql, &query));
     if (b->known_view && b->known_view->view == view && !b->known_view->query)
         b->known_view->query = (const AstSelect *)query;
     TRY(bind_query(b, NULL, query, false, out));

@@ -7,20 +7,27 @@
 #include "sql/stored/stored.h"
 
 /* A tree takes some twenty times the bytes of its text. */
-#define TEXT_BYTES_MAX 16384
+#define TEXT_BYTES_MAX  16384
+#define VIEWS_BYTES_MAX 8192
+/* One long view would take the place of many short ones, whose statements gain more. */
+#define VIEW_BYTES_MAX  1024
 
-Status parse_cache_query(Ctx *ctx, ParseCache *cache, Scope *scope, Str sql, const AstNode **out)
+static Status parse(Ctx *ctx, ParseCache *cache, Scope *scope, Str sql, bool is_view,
+                    const AstNode **out)
 {
     AstNode *tree = cache && cache->trees ? strmap_get(cache->trees, sql) : NULL;
 
     *out = tree;
     if (tree)
         return OK;
-    bool keeps = cache && cache->text_bytes + sql.len <= TEXT_BYTES_MAX;
+    if (cache == NULL)
+        return stored_parse_query(ctx, scope, sql, (AstNode **)out);
+    size_t *used = is_view ? &cache->view_bytes : &cache->text_bytes;
+    bool keeps = *used + sql.len <= (is_view ? VIEWS_BYTES_MAX : TEXT_BYTES_MAX);
     if (keeps) {
         scope = cache->owner;
         sql = str_copy(scope, sql);
-        cache->text_bytes += sql.len;
+        *used += sql.len;
         cache->trees = cache->trees ? cache->trees : strmap_new(scope);
     }
     Status st = stored_parse_query(ctx, scope, sql, &tree);
@@ -28,4 +35,14 @@ Status parse_cache_query(Ctx *ctx, ParseCache *cache, Scope *scope, Str sql, con
         strmap_put(cache->trees, sql, tree);
     *out = tree;
     return st;
+}
+
+Status parse_cache_query(Ctx *ctx, ParseCache *cache, Scope *scope, Str sql, const AstNode **out)
+{
+    return parse(ctx, cache, scope, sql, false, out);
+}
+
+Status parse_cache_view(Ctx *ctx, ParseCache *cache, Scope *scope, Str sql, const AstNode **out)
+{
+    return parse(ctx, sql.len <= VIEW_BYTES_MAX ? cache : NULL, scope, sql, true, out);
 }
