@@ -73,9 +73,8 @@ static Invariant *invariant_new(const Query *query, const Query *owner, const Fa
     self->fallback = fallback;
     mutex_init(&self->lock);
     self->rows_before_attempt = (uint64_t)MIN(rows, ROWS_READ_MAX);
-    /* Reading a common table expression that is computed on demand would have effects, and settings
-       can change while a cursor pauses. */
-    if (query_reads_cte_on_demand(query, fallback->invariant) ||
+    /* Settings can change while a cursor pauses. */
+    if (query_reads_cte_with_effects(query, fallback->invariant) ||
         (owner->producer && plan_reads_settings(fallback->node)))
         self->rows_before_attempt = UINT64_MAX;
     return self;
@@ -268,5 +267,33 @@ Status invariant_rows(Query *query, const Plan *plan, RowStore **out)
     Status st = self ? attempt_if_due(query, self) : OK;
 
     *out = self && self->is_complete ? self->rows : NULL;
+    return st;
+}
+
+// --- as the second input of an attempt -----------------------------------------------------------
+
+static Invariant *find_lookup_table(Query *query, const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT)
+        plan = plan->children[0];
+    const Fallback *fallback = plan_fallback(plan);
+
+    return fallback && fallback->kind == FALLBACK_KEEP_TABLE ? find(query, fallback) : NULL;
+}
+
+void invariant_note_work(Query *query, const Plan *plan, uint64_t work)
+{
+    Invariant *self = find_lookup_table(query, plan);
+
+    if (self)
+        self->rows_read += work;
+}
+
+Status invariant_has_table(Query *query, const Plan *plan, bool *out)
+{
+    Invariant *self = find_lookup_table(query, plan);
+    Status st = self ? attempt_if_due(query, self) : OK;
+
+    *out = self && self->is_complete;
     return st;
 }
