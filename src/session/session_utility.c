@@ -252,8 +252,11 @@ static const Object *find_relation(Session *session, const AstName *name)
 
 static Status lock_named(Session *session, const AstLock *ast, const AstTableRef *ref)
 {
+    const SystemView *catalog = table_locks_find_catalog(session, &ref->name);
     Status st;
 
+    if (catalog)
+        return table_locks_take_catalog(session, catalog, ast);
     do {
         const Object *object = find_relation(session, &ref->name);
         st = object ? table_locks_take(session, object, ast, ref->only) : session->ctx.error.status;

@@ -7,6 +7,7 @@
 #include "catalog/acl.h"
 #include "catalog/partition/inheritance.h"
 #include "catalog/property/property.h"
+#include "catalog/system_views.h"
 #include "os/clock.h"
 #include "txn/delegated.h"
 #include "txn/rows/row_lock.h"
@@ -108,6 +109,38 @@ Status table_locks_take(Session *session, const Object *relation, const AstLock 
         st = STATUS_RETRY;
 done:
     return st;
+}
+
+const SystemView *table_locks_find_catalog(Session *session, const AstName *name)
+{
+    BindEnv env;
+
+    if (name->schema.ptr)
+        return session_find_relation(session, name) ? NULL
+                                                    : system_view_find(name->schema, name->name);
+    session_bind_env(session, &env, NULL, 0);
+    for (uint32_t i = 0; i < env.search_path_count; i++) {
+        const Object *schema = catalog_by_oid(session->catalog, env.search_path[i]);
+
+        if (catalog_relation(session->catalog, env.search_path[i], name->name))
+            return NULL;
+        const SystemView *view = schema ? system_view_find(schema->name, name->name) : NULL;
+        if (view)
+            return view;
+    }
+    return NULL;
+}
+
+Status table_locks_take_catalog(Session *session, const SystemView *catalog, const AstLock *ast)
+{
+    bool is_allowed = (TableLock)ast->mode == TABLE_ACCESS_SHARE
+                          ? system_view_allows(catalog, session->catalog, session->role)
+                          : acl_is_superuser(session->catalog, session->role);
+
+    if (!is_allowed)
+        return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for %s %s",
+                           system_view_is_table(catalog) ? "table" : "view", catalog->name);
+    return lock_one(session, &(Object){.oid = catalog->oid, .name = str_from(catalog->name)}, ast);
 }
 
 Status table_locks_maintain(Session *session, const MaintenanceLock *request, bool *is_locked)
