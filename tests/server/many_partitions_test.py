@@ -68,8 +68,13 @@ def test_a_small_query_locks_only_the_partitions_of_its_rows(program):
         expect_locks(client, "INSERT INTO p SELECT k, 5 FROM few ORDER BY k ON CONFLICT (k) DO UPDATE SET v = p.v - excluded.v RETURNING *",
                      ["p1", "p2", "p3"], [["11", "5"], ["21", "-5"], ["31", "-5"]])
         expect_locks(client, "INSERT INTO p SELECT k + 1, 0 FROM p WHERE k = 40", ["p4"])
+        expect_locks(client, "WITH two AS MATERIALIZED (SELECT k + 1 AS k FROM few WHERE k > 11) INSERT INTO p SELECT k, 0 FROM two", ["p2", "p3"])
+        expect_locks(client, """WITH moved AS (DELETE FROM few WHERE k = 11 RETURNING k), added AS (INSERT INTO p SELECT k + 42, 0 FROM moved RETURNING k)
+                                SELECT k FROM added""", ["p5"], [["53"]])
         everything = sorted(f"p{i}" for i in range(PARTITIONS))
-        expect_locks(client, "INSERT INTO p SELECT 7, 0 FROM generate_series(1, 100000) ON CONFLICT DO NOTHING", everything)
+        large = "INSERT INTO p SELECT 7, 0 FROM generate_series(1, 100000) ON CONFLICT DO NOTHING"
+        expect_locks(client, large, everything)
+        expect_locks(client, f"WITH large AS ({large}) INSERT INTO p SELECT k + 3, 0 FROM few", everything)
 
 
 def test_an_upsert_with_a_computed_key_locks_one_partition(program):

@@ -17,16 +17,22 @@ static bool is_worth_trying(const BindEnv *env)
     return !env->defines && !env->planner.as_written && env->planner.fast_paths != FAST_PATHS_OFF;
 }
 
-static bool is_small_insert(const BindEnv *env, const Plan *plan, uint32_t partitions_count)
+/* Whether all parts of the statement are cheap, and each modification gets few rows. */
+static bool is_small(const Plan *plan, uint32_t partitions_count)
 {
-    if (env->planner.fast_paths == FAST_PATHS_FORCE)
-        return true;
-    while (plan && plan->kind != PLAN_MODIFY && plan->children[1] == NULL)
-        plan = plan->children[0];
-    const Plan *source = plan && plan->kind == PLAN_MODIFY ? plan->children[0] : NULL;
+    const Plan *part = plan;
 
-    return source && source->rows_estimate <= ROWS_PER_PARTITION * partitions_count &&
-           source->cost <= COST_PER_PARTITION * partitions_count;
+    while (part->kind != PLAN_MODIFY && part->children[0] && part->children[1] == NULL)
+        part = part->children[0];
+    if (part->kind == PLAN_CTE)
+        return is_small(part->children[0], partitions_count) &&
+               is_small(part->children[1], partitions_count);
+    if (part->kind != PLAN_MODIFY)
+        return plan->cost <= COST_PER_PARTITION * partitions_count;
+    const Plan *source = part->children[0];
+
+    return source->rows_estimate <= ROWS_PER_PARTITION * partitions_count &&
+           is_small(source, partitions_count);
 }
 
 Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
@@ -53,7 +59,8 @@ Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *stat
     bool is_sound = st == OK && !survey.is_void;
 
     survey.is_small_insert = is_sound && survey.target_partitions &&
-                             is_small_insert(env, out->plan, survey.target_partitions);
+                             (env->planner.fast_paths == FAST_PATHS_FORCE ||
+                              is_small(out->plan, survey.target_partitions));
     error_clear(ctx);
     survey.is_trial = false;
     survey.bound_count = 0;
