@@ -66,34 +66,52 @@ def copy(client, table, count=ROWS):
             for message in client.until_ready() if message.kind in "CEN"]
 
 
-def outcome(client, table, body, count=ROWS):
+def insert(client, table, count=ROWS):
+    """The same, and the returned rows."""
+    answer = client.run(f"INSERT INTO {table} (k, u, v) SELECT g, g, 0 FROM generate_series(1, {count}) g RETURNING k, v, twice, id")
+    return [message.body if message.kind in "CD" else {**message.fields(), "s": None} for message in answer if message.kind in "CDEN"]
+
+
+TARGETS = [(write, table) for write in (copy, insert) for table in ("t", "parted")]
+
+
+def outcome(client, write, table, body, count=ROWS):
     client.rows("ALTER SEQUENCE t_id_seq RESTART CACHE 1")
     client.rows("BEGIN;" + TRIGGER.format(body, table))
-    answer = copy(client, table, count)
+    answer = write(client, table, count)
     stored = [message.body for message in client.run(f"TABLE {table} ORDER BY k; SELECT k FROM audit ORDER BY n")
               if message.kind == "D"]
     client.rows("ROLLBACK")
     return answer, stored
 
 
-def test_copy_writes_in_batches(server):
+def test_rows_are_written_in_batches(server):
     with connect(server, "whole") as whole, connect(server) as client:
-        for table in ("t", "parted"):
+        for write, table in TARGETS:
             for body in BATCHED + OBSERVING:
-                wanted, before = outcome(whole, table, body), server.cluster.row_calls()
-                got = outcome(client, table, body)
+                wanted, before = outcome(whole, write, table, body), server.cluster.row_calls()
+                got = outcome(client, write, table, body)
                 calls = server.cluster.row_calls() - before
-                expect(got == wanted, f"{body} on {table}: {got[0]}, not {wanted[0]}, or other rows")
-                expect(body in OBSERVING or calls < 60, f"{body} on {table}: {calls} calls")
+                expect(got == wanted, f"{body} on {table}: {got[0][-2:]}, not {wanted[0][-2:]}, or other rows")
+                expect(body in OBSERVING or calls < 60, f"{body} on {table} by {write.__name__}: {calls} calls")
 
 
 def test_the_first_failure_is_reported_with_its_line(server):
     with connect(server, "whole") as whole, connect(server) as client:
-        for table in ("t", "parted"):
+        for write, table in TARGETS:
             for first in PROBLEMS:
                 for second in PROBLEMS:
                     body = f"{AT(30, first)}; {AT(40, second)}"
-                    expect_equal((body, outcome(client, table, body, 60)), (body, outcome(whole, table, body, 60)))
+                    expect_equal((body, outcome(client, write, table, body, 60)), (body, outcome(whole, write, table, body, 60)))
+
+
+def test_routines_of_an_insert_see_its_earlier_rows(server):
+    rows = "INSERT INTO t (k, v) SELECT g, {} FROM generate_series(1, 100) g"
+    with connect(server) as client:
+        for text in (f"{rows.format('counted()')} RETURNING v + 1", f"{rows.format(0)} RETURNING counted()"):
+            client.rows("BEGIN;" + TRIGGER.format("NULL", "t"))
+            expect_equal(client.rows(text), [[str(k)] for k in range(1, 101)])
+            client.rows("ROLLBACK")
 
 
 def test_held_rows_wait_for_another_writer(server):
@@ -108,6 +126,14 @@ def test_held_rows_wait_for_another_writer(server):
                     wait_for(lambda pid=client.pid: other.value(f"SELECT pg_blocking_pids({pid})") == f"{{{other.pid}}}", "a wait")
                     other.rows(end)
                     expect(end == "ROLLBACK" or answer.result()[0]["W"] == "COPY t, line 50", answer.result())
+                    answer.result()
+                    expect_equal(other.value("SELECT count(*) FROM t"), wanted)
+                    other.rows("DELETE FROM t")
+                    other.rows("BEGIN; INSERT INTO t VALUES (50)")
+                    answer = BACKGROUND.submit(insert, client, "t", 100)
+                    wait_for(lambda pid=client.pid: other.value(f"SELECT pg_blocking_pids({pid})") == f"{{{other.pid}}}", "a wait")
+                    other.rows(end)
+                    expect(end == "ROLLBACK" or answer.result()[0]["C"] == "23505", answer.result())
                     answer.result()
                     expect_equal(other.value("SELECT count(*) FROM t"), wanted)
         other.rows("DELETE FROM t; DROP FUNCTION before CASCADE")

@@ -28,6 +28,7 @@ typedef struct ModifyState {
     Conflict *conflict;
     AggTable *seen;    /* rows already written */
     RowClaims *claims; /* may be NULL */
+    RowHolder *holder; /* NULL: each row is written at once */
 } ModifyState;
 
 // --- RETURNING ----------------------------------------------------------------------------------
@@ -171,7 +172,8 @@ static Status write_rows(Worker *worker, ModifyState *state, const Batch *rows)
     RowWriter *writer = state->writer;
 
     Applied applied = {.returning = state->returning};
-    TRY(row_writer_apply(writer, rows, &applied));
+    TRY(state->holder ? row_holder_apply_all(state->holder, rows, &applied)
+                      : row_writer_apply(writer, rows, &applied));
     if (!writer->plan->in_with)
         worker->query->rows_modified += applied.count;
 done:
@@ -214,6 +216,8 @@ static Status modify_open(Worker *worker, Stage *stage, void **out)
         TRY(returning_new(worker, self->plan, self->returned, &state->returning));
     if (plan->conflict && !plan->routing)
         TRY(conflict_new(state->writer, state->returning, &state->conflict));
+    if (!state->returning || state->returning->key_at == UINT32_MAX) /* a held row has no key */
+        state->holder = row_holder_for_statement(state->writer, self->plan);
     if (self->joins)
         state->seen = agg_table_new(worker->scope, &bytea, 1, 0);
     state->claims =
@@ -242,8 +246,9 @@ done:
 static Status modify_finish(Query *query, void *arg)
 {
     ModifyState *state = stage_state(arg, query->caller->id);
+    Status st = state->holder ? row_holder_finish(state->holder) : OK;
 
-    return row_writer_finish(state->writer);
+    return st == OK ? row_writer_finish(state->writer) : st;
 }
 
 static const StageOps modify_ops = {.name = "modify", .open = modify_open, .push = modify_push};

@@ -9,12 +9,17 @@
 #include "sql/plan/partition.h"
 #include "sql/plan/recheck.h"
 #include "sql/plan/routine_call.h"
+#include "sql/plan/row_order.h"
+#include "sql/plan/traits.h"
 #include "txn/undo.h"
 
-#define HELD_BYTES_MAX ((size_t)4 << 20)
+#define HELD_BYTES_MAX    ((size_t)4 << 20)
 /* After a trigger has needed the held rows, so many are written at once. It may well need them
    again, and each time its work so far is repeated. */
-#define UNHELD_ROWS    2048u
+#define UNHELD_ROWS       2048u
+/* A statement writes its first rows at once, so that a short one draws no values from sequences for
+   the rows that follow a duplicate key. */
+#define FIRST_UNHELD_ROWS 16u
 
 /* Consecutive rows of one table. */
 typedef struct Run {
@@ -33,6 +38,7 @@ struct RowHolder {
     HeldRows held;
     uint32_t unheld_count; /* of the next rows */
     bool is_due;
+    Scope *row_scope; /* of a statement, whose worker's batch scope has the rows that come */
 };
 
 static bool reaches_shards(const ModifyPlan *plan)
@@ -185,5 +191,100 @@ done:
     scope_reset(self->scope);
     self->runs_count = 0;
     self->is_due = false;
+    return st;
+}
+
+// --- INSERT -------------------------------------------------------------------------------------
+
+/* The source is computed between the triggers, and RETURNING once the row is held, so neither can
+   be stopped and started again. */
+static bool may_observe_rows(const Plan *modify)
+{
+    const Plan *source = modify->children[0];
+    const ExprList *returning = &modify->modify.returning;
+
+    for (uint32_t i = 0; i < returning->count; i++) {
+        if (expr_traits(returning->data[i]).has_routine)
+            return true;
+    }
+    return node_is_volatile(modify) || plan_may_change_settings(source) ||
+           plan_traits(source).has_routine;
+}
+
+RowHolder *row_holder_for_statement(RowWriter *writer, const Plan *modify)
+{
+    static const uint32_t no_position;
+    const ModifyPlan *plan = &modify->modify;
+
+    if (plan->kind != MODIFY_INSERT || plan->conflict || writer->worker->query->env->has_parts)
+        return NULL;
+    RowHolder *self = row_holder_new(writer, &no_position);
+    if (self == NULL || may_observe_rows(modify))
+        return NULL;
+    self->unheld_count = FIRST_UNHELD_ROWS;
+    self->row_scope = scope_open(writer->worker->scope, "triggered row");
+    return self;
+}
+
+/* A held row precedes the one that has failed, and may fail too. */
+static Status fail_after_held(RowHolder *self, Status failure)
+{
+    Ctx *ctx = self->root->worker->ctx, later;
+
+    if (failure == E_QUERY_CANCELED || failure == STATUS_MOVE || failure == STATUS_RETRY ||
+        failure == STATUS_LOCK_WAIT)
+        return failure;
+    ctx_init(&later);
+    error_adopt(&later, ctx);
+    Status st = row_holder_finish(self);
+    error_adopt(ctx, &later);
+    ctx_free(&later);
+    return st == OK ? failure : st;
+}
+
+static Status apply_at(RowHolder *self, const Batch *rows, uint32_t at, Applied *applied)
+{
+    Status st = OK;
+    bool starts_again;
+    Batch row;
+
+    do {
+        if (self->is_due)
+            TRY(row_holder_finish(self));
+        scope_reset(self->row_scope);
+        batch_range(&row, self->row_scope, rows, at, 1);
+        applied->holder = NULL;
+        st = row_holder_apply(self, &row, applied);
+        starts_again = st == STATUS_RETRY && self->is_due && self->held.are_waiting;
+    } while (starts_again);
+    if (st != OK)
+        st = fail_after_held(self, st);
+done:
+    return st;
+}
+
+Status row_holder_apply_all(RowHolder *self, const Batch *rows, Applied *applied)
+{
+    Status st = OK;
+    Worker *worker = self->root->worker;
+    Scope *batch_scope = worker->batch;
+
+    worker->batch = self->row_scope;
+    for (uint32_t i = 0; i < rows->rows_count && st == OK; i++)
+        st = apply_at(self, rows, i, applied);
+    worker->batch = batch_scope;
+    applied->last = (Batch){0};
+    return st;
+}
+
+Status row_holder_finish(RowHolder *self)
+{
+    Worker *worker = self->root->worker;
+    Scope *batch_scope = worker->batch;
+    uint32_t failed;
+
+    worker->batch = self->row_scope;
+    Status st = row_holder_write(self, &failed);
+    worker->batch = batch_scope;
     return st;
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// COPY into a sharded table with BEFORE ROW triggers, without a round trip for each row. A trigger
-// must see the rows before its own, but most never look. So each row is checked after its triggers
-// and then held back, and the rows are written together. The session stops a routine before it
-// reads the table, writes, or sends a notice (HeldRows). The inserter's thread.
+// COPY and INSERT into a sharded table with BEFORE ROW triggers, without a round trip for each row.
+// A trigger must see the rows before its own, but most never look. So each row is checked after its
+// triggers and then held back, and the rows are written together. The session stops a routine
+// before it reads the table, writes, or sends a notice (HeldRows). The inserter's thread.
 #ifndef DBASPOT_EXEC_MODIFY_ROW_HOLD_H
 #define DBASPOT_EXEC_MODIFY_ROW_HOLD_H
 
@@ -22,5 +22,11 @@ Status row_holder_add(RowHolder *self, RowWriter *writer, const Batch *row);
 bool row_holder_is_due(const RowHolder *self);
 /* Writes the held rows. If one fails, *failed is its position. Afterwards none is held. */
 Status row_holder_write(RowHolder *self, uint32_t *failed);
+
+/* For a PLAN_MODIFY. Also NULL if the statement's own expressions could tell that rows are held. */
+RowHolder *row_holder_for_statement(RowWriter *writer, const Plan *modify);
+/* As row_writer_apply. Rows may stay held until row_holder_finish. */
+Status row_holder_apply_all(RowHolder *self, const Batch *rows, Applied *applied);
+Status row_holder_finish(RowHolder *self);
 
 #endif
