@@ -82,6 +82,8 @@ static ShardPolicy policy_of(const TableLayout *layout)
 
 bool table_shards_match(const Table *a, const Table *b)
 {
+    if (str_equal(a->options, b->options))
+        return true;
     TableLayout x = table_layout(a->options), y = table_layout(b->options);
     ShardPolicy first = policy_of(&x), second = policy_of(&y);
 

@@ -145,6 +145,55 @@ def test_partitions_that_are_being_split_get_a_fragment_each(server):
         client.rows("DROP TABLE two; SELECT dbaspot_rebalance_resume()")
 
 
+MIXED = """
+    CREATE TABLE mixed (id int, day int, v int, PRIMARY KEY (id, day)) PARTITION BY RANGE (day);
+    CREATE TABLE mixed0 PARTITION OF mixed FOR VALUES FROM (0) TO (50) {0};
+    CREATE TABLE mixed1 PARTITION OF mixed FOR VALUES FROM (50) TO (100) {1};
+    CREATE TABLE mixed2 PARTITION OF mixed FOR VALUES FROM (100) TO (150) {0};
+    CREATE TABLE mixed3 PARTITION OF mixed DEFAULT {2};
+    INSERT INTO mixed SELECT g % 6000, g * 7 % 199, nullif(g % 40, 3) FROM generate_series(1, 24000) g; ANALYZE mixed"""
+LAYOUTS = ("WITH (shard_key = 'id', shards = 3, replicas = 1)", "WITH (shard_key = 'id', shards = 5, replicas = 1)",
+           "WITH (shard_key = 'id', shards = 3, replicas = 3)")
+ACROSS_LAYOUTS = (  # the coordinator gets few rows
+    "SELECT count(*), sum(v), avg(id) FROM mixed",
+    "SELECT v, count(*), max(day) FROM mixed GROUP BY v ORDER BY v",
+    "SELECT count(*), sum(n) FROM (SELECT id, count(*) n FROM mixed GROUP BY id HAVING sum(v) > 70) g",
+    "SELECT count(DISTINCT id) FROM mixed",
+    "SELECT count(*), sum(v * total) FROM mixed JOIN orders USING (id)",
+    "SELECT count(*), count(v), max(note) FROM mixed FULL JOIN notes USING (id)",
+    "SELECT count(*), sum(a.v - b.day) FROM mixed a JOIN mixed b USING (id)",
+    "SELECT count(*), count(g) FROM mixed LEFT JOIN generate_series(1, 9) g ON g = v",
+    "SELECT count(*) FROM mixed WHERE v NOT IN (SELECT id FROM notes WHERE id < 900 AND note < '4')",
+    "SELECT sum(n) FROM (SELECT row_number() OVER (PARTITION BY id ORDER BY day) n FROM mixed) w",
+    "SELECT id, day FROM mixed ORDER BY v DESC, id, day LIMIT 7 OFFSET 2",
+    "SELECT day, v FROM mixed WHERE id = 77 ORDER BY day",
+    "SELECT count(*) FROM mixed WHERE day >= current_setting('my.day')::int - 20",
+    "SELECT count(*), count(v) FROM generate_series(1, 9) g LEFT JOIN mixed ON v = g AND day > current_setting('my.day')::int * 9",
+)
+
+
+def test_queries_over_different_layouts_run_at_the_shards(server):
+    with connect(server, "whole") as whole, connect(server) as client:
+        whole.rows(MIXED.format("", "", ""))
+        client.rows(MIXED.format(*LAYOUTS))
+        server.cluster.await_shards()
+        client.rows("SET dbaspot.fragment_rows = 100")  # so that thousands of groups are shuffled
+        received = {text: sum(found.get("Bytes Received", 0) for found in exchanges(client, text)) for text in ACROSS_LAYOUTS}
+        expect_equal({text: count for text, count in received.items() if count > 20_000}, {})
+        # Whichever rows the LIMIT takes, all layouts get the same.
+        expect_equal(client.value("SELECT count(DISTINCT n.id) FROM mixed JOIN (SELECT id FROM notes WHERE id < 6000 LIMIT 600) n USING (id)"), "600")
+        for change in ("", "SET LOCAL dbaspot.fragment_rows = 0", "UPDATE mixed SET day = day + 199, v = 1 WHERE id % 11 = 0"):
+            for one in (whole, client):
+                one.rows(f"BEGIN; {change}")
+            for text in ACROSS_LAYOUTS:
+                expect_equal((text, client.rows(text)), (text, whole.rows(text)))
+            expect_equal(len(client.rows("DECLARE c CURSOR FOR TABLE mixed; FETCH 5 c") + client.rows("FETCH ALL c")), 24000)
+            for one in (whole, client):
+                one.rows("ROLLBACK")
+        for one in (whole, client):
+            one.rows("DROP TABLE mixed")
+
+
 def test_a_dump_keeps_the_options(server):
     if not shutil.which("pg_dump"):
         return

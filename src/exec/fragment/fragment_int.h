@@ -80,6 +80,9 @@ Status input_build_received(Query *query, const Plan *input, Stage *to);
 /* partitions.c. The fragment without the partitions that their guards rule out. *out is NULL if it
    is left with nothing to read. */
 Status fragment_prune(Query *query, Plan *plan, Plan **out);
+typedef ARRAY(Plan *) FragmentList;
+/* A fragment for each layout of its partitions, with just these. All have the same inputs. */
+FragmentList fragment_split_by_layout(Scope *scope, Plan *plan);
 /* The fragment for the coordinator to run, with a gather above each large partition. */
 Plan *fragment_gather_partitions(Scope *scope, Plan *plan);
 

@@ -4,7 +4,10 @@
 // inputs, starts it in every set, and reads each set's output as a morsel. It runs the fragment
 // itself, on fetched rows, if its tables are not colocated at the snapshot, if it reads far less
 // than the transaction has written to them, if an input is too large, or if a constant fails that
-// might never be needed. Partitions that are not colocated get a gather each.
+// might never be needed.
+//
+// Partitions with different layouts share the inputs, but each layout has a fragment of its own, a
+// leg. Partitions that are not colocated in spite of one layout get a gather each.
 //
 // For a cursor, the reading is a step of its own, which can pause.
 //
@@ -28,6 +31,17 @@
 /* Of each partition, in a fragment that only saves round trips. */
 #define FEW_ROWS        10.0
 
+/* A fragment whose tables have one layout. */
+typedef struct Leg {
+    Plan *fragment;
+    FragmentParts parts;
+    FragmentShards shards;
+    uint32_t first_shard, end_shard;
+    StrBuf common; /* the start of every request */
+    FragmentTask *tasks;
+    uint32_t tasks_count;
+} Leg;
+
 typedef struct Gather {
     Source source;
     const Plan *plan;
@@ -36,14 +50,12 @@ typedef struct Gather {
     Step *step;
     const FragmentOps *ops;
     ExecCounter *counter; /* NULL: not counted */
-    FragmentParts parts;
-    FragmentShards shards;
-    uint32_t first_shard, end_shard;
+    Leg *legs;            /* the first stands for all where inputs are concerned */
+    uint32_t legs_count;
     Routes routes; /* of one that is an input */
-    StrBuf common; /* the start of every request */
     InputRows *inputs;
-    FragmentTask *tasks;
-    uint32_t tasks_count;
+    ARRAY(FragmentTask *) tasks; /* of all legs */
+    bool is_colocated;           /* each leg's tables are */
     bool exchanges;
     bool may_end_early;
 } Gather;
@@ -58,7 +70,7 @@ typedef struct GatherState {
 
 static Status gather_prepare(Query *query UNUSED, Source *source, uint32_t *morsels)
 {
-    *morsels = ((Gather *)source)->tasks_count;
+    *morsels = ((Gather *)source)->tasks.count;
     return OK;
 }
 
@@ -66,7 +78,7 @@ static Status gather_begin(Worker *worker, Source *source, uint32_t morsel, void
 {
     GatherState *own = *state = scope_new(worker->scope, GatherState);
 
-    own->task = &((Gather *)source)->tasks[morsel];
+    own->task = ((Gather *)source)->tasks.data[morsel];
     return OK;
 }
 
@@ -125,7 +137,7 @@ static Status run_added(Query *query)
     return st;
 }
 
-static Status prune(Query *query, Gather *self)
+static Status prune(Query *query, const Gather *self, Leg *leg)
 {
     Status st = OK;
     const ExprList *exprs = &self->plan->exchange.keys;
@@ -133,7 +145,7 @@ static Status prune(Query *query, Gather *self)
     Datum value;
     Eval *eval;
 
-    self->end_shard = self->shards.count;
+    leg->end_shard = leg->shards.count;
     if (exprs->count == 0)
         goto done;
     for (uint32_t i = 0; i < exprs->count; i++) {
@@ -141,27 +153,28 @@ static Status prune(Query *query, Gather *self)
         TRY(eval_datum(query->caller, eval, &value));
         datum_to_vector(&value, query->scope, &keys.columns[i]);
     }
-    Routes routes = routes_of_input(self->plan, &self->shards);
-    routes_find(query->scope, &routes, &keys, &self->first_shard);
-    self->end_shard = self->first_shard + 1;
+    Routes routes = routes_of_input(self->plan, &leg->shards);
+    routes_find(query->scope, &routes, &keys, &leg->first_shard);
+    leg->end_shard = leg->first_shard + 1;
 done:
     return st;
 }
 
-static Status encode_common(Query *query, Gather *self)
+static Status encode_common(Query *query, const Gather *self, Leg *leg)
 {
     const ExecEnv *env = query->env;
+    StrBuf *out = &leg->common;
 
-    strbuf_init_in(&self->common, query->scope);
-    bytes_put_u8(&self->common, FRAGMENT_FORMAT);
-    bytes_put_u64(&self->common, env->work_mem);
-    bytes_put_u32(&self->common, env->counters ? env->counters->count : 0);
-    bytes_put_u8(&self->common, env->gpu);
-    bytes_put_u8(&self->common, env->gpu_hash);
-    bytes_put_u32(&self->common, self->plan->exchange.keys.count ? 1 : self->shards.count);
-    Status st = fragment_encode_plan(query->caller, self->fragment, &self->common);
-    filters_encode(query, &self->parts, &self->common);
-    return st == OK ? routes_encode(query->caller, &self->routes, &self->common) : st;
+    strbuf_init_in(out, query->scope);
+    bytes_put_u8(out, FRAGMENT_FORMAT);
+    bytes_put_u64(out, env->work_mem);
+    bytes_put_u32(out, env->counters ? env->counters->count : 0);
+    bytes_put_u8(out, env->gpu);
+    bytes_put_u8(out, env->gpu_hash);
+    bytes_put_u32(out, self->plan->exchange.keys.count ? 1 : leg->shards.count);
+    Status st = fragment_encode_plan(query->caller, leg->fragment, out);
+    filters_encode(query, &leg->parts, out);
+    return st == OK ? routes_encode(query->caller, &self->routes, out) : st;
 }
 
 /* Without a scan, the fragment needs only a part of the ring in each set. */
@@ -186,53 +199,111 @@ static void merge_shards(FragmentShards *shards)
 }
 
 /* Estimates do not know the transaction's own rows, which a full scan reads too. */
-static double rows_to_fetch(const Gather *self, const Plan *plan, bool may_end_early)
+static double rows_to_fetch(const Leg *leg, const Plan *plan, bool may_end_early)
 {
     if (plan == NULL || plan->kind == PLAN_EXCHANGE)
         return 0;
     if (plan->kind == PLAN_SCAN) {
         bool is_full = plan->scan.method == SCAN_FULL;
-        double rows = plan->scan.rows_read + (is_full ? (double)self->shards.writes_count : 0);
+        double rows = plan->scan.rows_read + (is_full ? (double)leg->shards.writes_count : 0);
 
         return may_end_early ? MIN(rows, LIMITED_ROWS) : rows;
     }
     may_end_early |= plan->kind == PLAN_LIMIT;
     may_end_early &= plan->kind != PLAN_AGGREGATE && plan->kind != PLAN_SORT;
-    return rows_to_fetch(self, plan->children[0], may_end_early) +
-           rows_to_fetch(self, plan->children[1], may_end_early);
+    return rows_to_fetch(leg, plan->children[0], may_end_early) +
+           rows_to_fetch(leg, plan->children[1], may_end_early);
 }
 
 /* Each start of a fragment copies all writes to its tables. */
 static bool copies_too_much(const Gather *self)
 {
-    return (double)self->shards.writes_count >
-           COPIES_OF_FETCH * rows_to_fetch(self, self->fragment, self->may_end_early);
+    double writes = 0, rows = 0;
+
+    for (const Leg *leg = self->legs; leg < self->legs + self->legs_count; leg++) {
+        writes += (double)leg->shards.writes_count;
+        rows += rows_to_fetch(leg, leg->fragment, self->may_end_early);
+    }
+    return writes > COPIES_OF_FETCH * rows;
 }
 
 /* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
 static bool widens_reads(const Query *query, const Gather *self)
 {
+    uint32_t scans_count = 0;
+    double rows = 0;
+
     if (!query->env->snapshot->observer)
         return false;
-    return self->plan->exchange.keys.count ||
-           (self->parts.scans.count > 1 &&
-            rows_to_fetch(self, self->fragment, false) < FEW_ROWS * self->parts.scans.count &&
-            self->parts.inputs.count == 0);
+    for (const Leg *leg = self->legs; leg < self->legs + self->legs_count; leg++) {
+        scans_count += leg->parts.scans.count;
+        rows += rows_to_fetch(leg, leg->fragment, false);
+    }
+    return self->plan->exchange.keys.count || (scans_count > 1 && rows < FEW_ROWS * scans_count &&
+                                               self->legs->parts.inputs.count == 0);
+}
+
+static Status locate_leg(Query *query, const Gather *self, Leg *leg)
+{
+    Status st = OK;
+    FragmentParts *parts = &leg->parts;
+
+    fragment_find_parts(query->scope, leg->fragment, parts);
+    if (parts->scans.count == 0)
+        array_push(query->scope, &parts->relations, self->plan->exchange.table->relation_id);
+    TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
+                          parts->relations.count, &leg->shards));
+done:
+    return st;
 }
 
 static Status locate(Query *query, Gather *self)
 {
     Status st = OK;
-    FragmentParts *parts = &self->parts;
 
     TRY(fragment_prune(query, self->plan->children[0], &self->fragment));
     if (!self->fragment)
         return OK;
-    fragment_find_parts(query->scope, self->fragment, parts);
-    if (parts->scans.count == 0)
-        array_push(query->scope, &parts->relations, self->plan->exchange.table->relation_id);
-    TRY(self->ops->locate(query->ctx, query->scope, query->env->snapshot, parts->relations.data,
-                          parts->relations.count, &self->shards));
+    FragmentList fragments = fragment_split_by_layout(query->scope, self->fragment);
+    self->legs = scope_new_array(query->scope, Leg, fragments.count);
+    self->legs_count = fragments.count;
+    self->is_colocated = true;
+    for (uint32_t i = 0; i < self->legs_count && self->is_colocated; i++) {
+        self->legs[i].fragment = fragments.data[i];
+        TRY(locate_leg(query, self, &self->legs[i]));
+        self->is_colocated = self->legs[i].shards.count > 0;
+    }
+done:
+    return st;
+}
+
+/* Chooses the legs' shards and encodes their plans, unless the coordinator should run them. */
+static Status prepare_legs(Query *query, Gather *self, bool *is_remote)
+{
+    Status st = OK;
+    Leg *first = self->legs;
+    bool is_near = false;
+
+    if (self->plan->exchange.is_whole && first->shards.count > 1)
+        return OK;
+    if (first->parts.scans.count == 0)
+        merge_shards(&first->shards);
+    if (copies_too_much(self))
+        return OK;
+    for (uint32_t i = 0; st == OK && i < self->legs_count; i++)
+        st = prune(query, self, &self->legs[i]);
+    if (st == OK && self->legs_count == 1 && first->end_shard == first->first_shard + 1)
+        TRY(self->ops->steer(query->ctx, query->env->snapshot,
+                             first->shards.sets[first->first_shard], &is_near));
+    if (is_near || widens_reads(query, self))
+        goto done;
+    for (uint32_t i = 0; st == OK && i < self->legs_count; i++)
+        st = encode_common(query, self, &self->legs[i]);
+    if (eval_is_own_error(st)) {
+        error_clear(query->ctx);
+        return OK;
+    }
+    *is_remote = st == OK;
 done:
     return st;
 }
@@ -243,38 +314,22 @@ static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at,
 static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
 {
     Status st = OK;
-    const FragmentParts *parts = &self->parts;
-    bool is_near = false;
 
     TRY(locate(query, self));
-    if (self->shards.count == 0 || (self->plan->exchange.is_whole && self->shards.count > 1))
+    if (!self->is_colocated)
         goto done;
-    if (parts->scans.count == 0)
-        merge_shards(&self->shards);
-    if (copies_too_much(self))
-        goto done;
-    st = prune(query, self);
-    if (st == OK && self->end_shard == self->first_shard + 1)
-        TRY(self->ops->steer(query->ctx, query->env->snapshot, self->shards.sets[self->first_shard],
-                             &is_near));
-    if (is_near || widens_reads(query, self))
-        goto done;
-    if (st == OK)
-        st = encode_common(query, self);
-    if (eval_is_own_error(st)) {
-        error_clear(query->ctx);
-        return OK;
-    }
+    TRY(prepare_legs(query, self, is_remote));
+    const FragmentParts *parts = &self->legs->parts;
+    const FragmentShards *shards = &self->legs->shards;
     self->inputs = scope_new_array(query->scope, InputRows, parts->inputs.count + 1);
-    *is_remote = st == OK;
     for (uint32_t i = 0; *is_remote && i < parts->inputs.count; i++) {
         bool is_done = false;
 
-        if (self->shards.can_exchange && exchange_is_direct(parts->inputs.data[i]))
+        if (shards->can_exchange && exchange_is_direct(parts->inputs.data[i]))
             TRY(produce(query, scope, self, i, &is_done));
         if (is_done)
             continue;
-        TRY(input_build(query, parts->inputs.data[i], &self->shards, &self->inputs[i]));
+        TRY(input_build(query, parts->inputs.data[i], shards, &self->inputs[i]));
         TRY(run_added(query));
         *is_remote = !self->inputs[i].is_too_large;
     }
@@ -284,64 +339,82 @@ done:
 
 static void put_inputs(const Gather *self, ExchangeKind kind, uint32_t list, StrBuf *out)
 {
-    for (uint32_t i = 0; i < self->parts.inputs.count; i++) {
-        if (self->parts.inputs.data[i]->exchange.kind == kind)
+    const FragmentParts *parts = &self->legs->parts;
+
+    for (uint32_t i = 0; i < parts->inputs.count; i++) {
+        if (parts->inputs.data[i]->exchange.kind == kind)
             bytes_put_str(out, strbuf_str(&self->inputs[i].lists[list]));
     }
 }
 
-static void add_shard(Scope *scope, Gather *self, uint32_t shard)
+static void add_shard(Scope *scope, const Gather *self, Leg *leg, uint32_t shard)
 {
-    size_t relations = self->parts.relations.count;
-    FragmentTask *task = self->tasks;
+    size_t relations = leg->parts.relations.count;
+    FragmentTask *task = leg->tasks;
 
-    while (task->set && task->set != self->shards.sets[shard])
+    while (task->set && task->set != leg->shards.sets[shard])
         task++;
     if (!task->set) {
-        self->tasks_count++;
-        task->set = self->shards.sets[shard];
+        leg->tasks_count++;
+        task->set = leg->shards.sets[shard];
         strbuf_init_in(&task->pieces, scope);
         strbuf_init_in(&task->request, scope);
-        strbuf_append_str(&task->request, strbuf_str(&self->common));
+        strbuf_append_str(&task->request, strbuf_str(&leg->common));
         put_inputs(self, EXCHANGE_BROADCAST, 0, &task->request);
     }
-    strbuf_append(&task->pieces, &self->shards.pieces[shard * relations],
+    strbuf_append(&task->pieces, &leg->shards.pieces[shard * relations],
                   relations * sizeof(RelationId));
     put_inputs(self, EXCHANGE_SHUFFLE, shard, &task->request);
 }
 
 static void count_tasks(const Gather *self)
 {
-    self->counter->shards = self->end_shard - self->first_shard;
+    FragmentTask *const *tasks = self->tasks.data;
+
+    self->counter->shards = 0;
+    for (uint32_t i = 0; i < self->legs_count; i++)
+        self->counter->shards += self->legs[i].end_shard - self->legs[i].first_shard;
     self->counter->nodes = 0;
-    for (uint32_t i = 0; i < self->tasks_count; i++) {
+    for (uint32_t i = 0; i < self->tasks.count; i++) {
         uint32_t first = 0;
-        while (self->tasks[first].node != self->tasks[i].node)
+        while (tasks[first]->node != tasks[i]->node)
             first++;
         self->counter->nodes += first == i;
-        self->counter->sent_bytes += self->tasks[i].request.len;
+        self->counter->sent_bytes += tasks[i]->request.len;
     }
+}
+
+static Status start_leg(Query *query, Scope *scope, Gather *self, Leg *leg)
+{
+    Status st = OK;
+    ReadObserver *observer = query->env->snapshot->observer;
+
+    leg->tasks = scope_new_array(scope, FragmentTask, leg->shards.count);
+    for (uint32_t i = 0; i < leg->shards.count; i++)
+        leg->tasks[i] = (FragmentTask){.wants_device = query->env->gpu != GPU_OFF,
+                                       .exchanges = self->exchanges,
+                                       .reads_writes = leg->shards.writes_count > 0};
+    for (uint32_t shard = leg->first_shard; shard < leg->end_shard; shard++)
+        add_shard(scope, self, leg, shard);
+    for (uint32_t i = 0; observer && i < leg->parts.relations.count; i++)
+        observer->note(observer, leg->parts.relations.data[i], &(KeyRange){0}, NULL);
+    TRY(self->ops->start(query->ctx, scope, query->env->snapshot, leg->tasks, leg->tasks_count));
+    for (uint32_t i = 0; i < leg->tasks_count; i++)
+        array_push(scope, &self->tasks, &leg->tasks[i]);
+    for (uint32_t i = 0; i < leg->parts.scans.count; i++)
+        scan_count_usage(query, &leg->parts.scans.data[i]->scan, 1, 0);
+done:
+    return st;
 }
 
 static Status start(Query *query, Scope *scope, Gather *self)
 {
     Status st = OK;
-    ReadObserver *observer = query->env->snapshot->observer;
 
-    self->tasks = scope_new_array(scope, FragmentTask, self->shards.count);
-    for (uint32_t i = 0; i < self->shards.count; i++)
-        self->tasks[i] = (FragmentTask){.wants_device = query->env->gpu != GPU_OFF,
-                                        .exchanges = self->exchanges,
-                                        .reads_writes = self->shards.writes_count > 0};
-    for (uint32_t shard = self->first_shard; shard < self->end_shard; shard++)
-        add_shard(scope, self, shard);
-    for (uint32_t i = 0; observer && i < self->parts.relations.count; i++)
-        observer->note(observer, self->parts.relations.data[i], &(KeyRange){0}, NULL);
-    TRY(self->ops->start(query->ctx, scope, query->env->snapshot, self->tasks, self->tasks_count));
+    for (uint32_t i = 0; i < self->legs_count; i++)
+        TRY(start_leg(query, scope, self, &self->legs[i]));
     if (self->counter)
         count_tasks(self);
-    for (uint32_t i = 0; i < self->parts.scans.count; i++)
-        scan_count_usage(query, &self->parts.scans.data[i]->scan, 1, 0);
 done:
     return st;
 }
@@ -412,13 +485,13 @@ done:
 static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at, bool *is_done)
 {
     Status st = OK;
-    const Plan *input = consumer->parts.inputs.data[at];
+    const Plan *input = consumer->legs->parts.inputs.data[at];
     Gather *self = gather_new(query, input->children[0], counter_of(query, input->children[0]));
     ExecCounter *counter = counter_of(query, input);
     Scope *consumed = scope_open(scope, "inputs");
     int64_t begin_ns = clock_mono_ns();
 
-    self->routes = routes_of_input(input, &consumer->shards);
+    self->routes = routes_of_input(input, &consumer->legs->shards);
     self->exchanges = true;
     TRY(prepare(query, consumed, self, is_done));
     if (!*is_done)
@@ -426,8 +499,8 @@ static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at,
     consumer->exchanges = true;
     input_rows_init(query->scope, INPUT_OUTBOXES, self->routes.lists_count, &consumer->inputs[at]);
     TRY(start(query, scope, self));
-    for (uint32_t i = 0; i < self->tasks_count; i++)
-        TRY(await_outbox(query, self, &self->tasks[i], &consumer->inputs[at]));
+    for (uint32_t i = 0; i < self->tasks.count; i++)
+        TRY(await_outbox(query, self, self->tasks.data[i], &consumer->inputs[at]));
     if (counter) {
         counter->loops++;
         counter->remote_ns += (uint64_t)(clock_mono_ns() - begin_ns);
@@ -475,7 +548,7 @@ static Status gather_run(Query *query, void *arg)
     if (is_remote) {
         TRY(start(query, scope, self));
         pipeline_add(query, &self->source, self->to);
-    } else if (self->fragment && self->shards.count == 0) {
+    } else if (self->fragment && (!self->is_colocated || self->legs_count > 1)) {
         TRY(build_plan(query, fragment_gather_partitions(query->scope, self->fragment), self->to));
     } else {
         TRY(build_plan(query, self->plan->children[0], self->to));

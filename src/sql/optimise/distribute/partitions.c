@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A union of partitions with matching shards stays on them, so that it takes one fragment, and the
-// joins and aggregates above it can run there too. Its arms are scans under filters and
-// projections. A top-N or LIMIT in an arm is a cut (paths/early.h): any superset of its rows will
-// do, so it may run once for each shard or set. See distribute.h.
+// A union of partitions stays on their shards, so that it takes one gather, and the joins and
+// aggregates above it can run there too. Its arms are scans under filters and projections. A top-N
+// or LIMIT in an arm is a cut (paths/early.h): any superset of its rows will do, so it may run once
+// for each shard or set. See distribute.h.
 #include "sql/optimise/distribute/distribute.h"
 
 #include "sql/optimise/one_time.h"
@@ -31,17 +31,18 @@ static bool have_equal_values(const ExprList *a, const ExprList *b)
     return are_equal;
 }
 
-/* What holds for the rows of both arms. The spreads are over the union's columns. */
+/* What holds for the rows of both arms. The spreads are over the union's columns. If their layouts
+   differ, no key says where a row is, so the nodes above cannot rely on any (OPT-6). */
 static Spread common_spread(Optimiser *o, const Spread sides[2])
 {
-    Spread both = {
-        .table = sides[0].table, .key_length = sides[0].key_length, .is_whole = sides[0].is_whole};
+    Spread both = {.table = sides[0].table, .key_length = sides[0].key_length};
 
-    if (!sides[0].table || !sides[1].table || sides[0].is_whole != sides[1].is_whole ||
-        !table_shards_match(sides[0].table, sides[1].table))
-        return (Spread){0};
     if (have_equal_values(&sides[0].pinned, &sides[1].pinned))
         both.pinned = sides[0].pinned;
+    if (sides[0].is_whole != sides[1].is_whole ||
+        !table_shards_match(sides[0].table, sides[1].table))
+        return both;
+    both.is_whole = sides[0].is_whole;
     if (sides[0].keys.count && sides[1].keys.count && both.key_length == sides[1].key_length &&
         !memcmp(sides[0].keys.data[0], sides[1].keys.data[0], both.key_length * sizeof(ColumnId)))
         array_push(o->scope, &both.keys, sides[0].keys.data[0]);
