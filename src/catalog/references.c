@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds the keys under which a version lists an object for the look-ups of lookup.h: the oids that
-// it refers to, the names of its constraints, and its storage. A key too many only costs time, but
-// a missing one hides a dependency from DROP (CAT-5). Any thread.
+// it refers to, the oids and names of its constraints, and its storage. A key too many only costs
+// time, but a missing one hides a dependency from DROP (CAT-5). Any thread.
 #include "base/find.h"
 #include "catalog/routine/routine.h"
 #include "catalog/security/policy.h"
@@ -25,8 +25,9 @@ static void add_oid(Entry *entry, Oid oid)
         add_key(entry, reference_key(oid));
 }
 
-static void add_constraint_name(Entry *entry, Str name)
+static void add_constraint(Entry *entry, Oid oid, Str name)
 {
+    add_oid(entry, oid);
     add_key(entry, constraint_key(entry->object->schema, name));
 }
 
@@ -80,7 +81,7 @@ static void add_columns(Entry *entry, const Column *columns, uint32_t count)
 static void add_checks(Entry *entry, const CheckConstraint *checks, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        add_constraint_name(entry, checks[i].name);
+        add_constraint(entry, checks[i].oid, checks[i].name);
         add_text(entry, checks[i].expr_sql);
     }
 }
@@ -102,14 +103,14 @@ static void add_table(Entry *entry, const Table *table)
     add_columns(entry, table->columns, table->columns_count);
     add_checks(entry, table->checks, table->checks_count);
     for (uint32_t i = 0; i < table->foreign_keys_count; i++)
-        add_constraint_name(entry, table->foreign_keys[i].name);
+        add_constraint(entry, table->foreign_keys[i].oid, table->foreign_keys[i].name);
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         const Index *index = table->indexes[i];
 
         if (index_is_inverted(index))
             add_key(entry, EXTENSION_USER_KEY);
         if (index->constraint)
-            add_constraint_name(entry, index->object.name);
+            add_constraint(entry, index->constraint_oid, index->object.name);
         for (uint32_t k = 0; k < index->columns_count; k++)
             add_oid(entry, index->columns[k].collation);
     }

@@ -37,9 +37,27 @@ bool view_wants(const RowWriter *writer, Oid oid, const char *name)
 
     if (scan->key == NULL)
         return true;
-    return scan->view->columns[scan->key_at].type == OID_NAME
-               ? str_is(datum_str(scan->key), name)
-               : oid_of(scan->key) == oid || oid_of(scan->key) == type_public_oid(oid);
+    if (scan->view->columns[scan->key_at].type != OID_NAME)
+        return oid_of(scan->key) == oid || oid_of(scan->key) == type_public_oid(oid);
+    Str key = datum_str(scan->key);
+
+    return (key.len == 0 || key.ptr[0] == name[0]) && str_is(key, name);
+}
+
+bool view_wants_built_in(const RowWriter *writer)
+{
+    const SystemViewScan *scan = writer_scan(writer);
+
+    return scan->key == NULL || scan->view->columns[scan->key_at].type == OID_NAME ||
+           oid_of(scan->key) < OID_USER_MIN;
+}
+
+Str view_wanted_name(const RowWriter *writer)
+{
+    const SystemViewScan *scan = writer_scan(writer);
+
+    return scan->key && scan->view->columns[scan->key_at].type == OID_NAME ? datum_str(scan->key)
+                                                                           : (Str){0};
 }
 
 static bool visit_object(void *arg, const Object *object)
@@ -119,5 +137,17 @@ void view_each(RowWriter *writer, ObjectKind kind, bool (*visit)(void *arg, cons
         catalog_each(search.catalog, OBJECT_SCHEMA, search_schema, &search);
     else if (key == VIEW_KEY_NONE || key == VIEW_KEY_NAME ||
              !search_oid(&search, key, oid_of(scan->key)))
+        catalog_each(search.catalog, kind, visit_object, &search);
+}
+
+void view_each_part(RowWriter *writer, ObjectKind kind, bool (*visit)(void *arg, const Object *),
+                    void *arg)
+{
+    const SystemViewScan *scan = writer_scan(writer);
+    Search search = {writer, writer_catalog(writer), kind, .visit = visit, .arg = arg};
+
+    if (scan->key)
+        search_oid(&search, VIEW_KEY_TABLE, oid_of(scan->key));
+    else
         catalog_each(search.catalog, kind, visit_object, &search);
 }

@@ -348,8 +348,8 @@ static Oid schema_of(const SystemView *view)
 Status view_pg_class(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = OK;
-    uint32_t count;
-    const SystemView *views = system_view_rows(&count);
+    uint32_t count = 0;
+    const SystemView *views = view_wants_built_in(writer) ? system_view_rows(&count) : NULL;
     const ViewWalk self = {ctx, writer, catalog};
 
     for (uint32_t i = 0; i < count; i++) {
@@ -635,8 +635,8 @@ static bool write_index_attributes(void *arg, const Object *object)
 Status view_pg_attribute(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     Status st = OK;
-    uint32_t count;
-    const SystemView *views = system_view_rows(&count);
+    uint32_t count = 0;
+    const SystemView *views = view_wants_built_in(writer) ? system_view_rows(&count) : NULL;
 
     for (uint32_t i = 0; i < count; i++) {
         if (!view_wants(writer, views[i].oid, views[i].name))

@@ -324,7 +324,8 @@ static void write_handlers(RowWriter *writer, const Catalog *catalog)
     const Member *rows = member_rows(&count);
 
     for (const Member *m = rows; m < rows + count; m++) {
-        if (m->result && (m->extension == NULL || catalog_extension(catalog, m->extension)))
+        if (m->result && view_wants(writer, m->oid, m->name) &&
+            (m->extension == NULL || catalog_extension(catalog, m->extension)))
             write_proc(writer, &(ProcRow){.oid = m->oid,
                                           .name = m->name,
                                           .kind = 'f',
@@ -341,10 +342,15 @@ static void write_handlers(RowWriter *writer, const Catalog *catalog)
 Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
     uint32_t count;
-    const FuncInfo *const *funcs = func_rows(&count);
+    Str name = view_wanted_name(writer);
+    const FuncInfo *const *funcs = name.ptr ? func_overloads(name, &count) : func_rows(&count);
 
+    if (!view_wants_built_in(writer))
+        return view_user_routines(ctx, writer, catalog);
     for (uint32_t i = 0; i < count; i++) {
         const FuncInfo *f = funcs[i];
+        if (name.ptr && func_by_oid(f->oid) != f) /* a plugin's */
+            continue;
         if (!view_wants(writer, f->oid, f->name) || (f->is_newer && !writer_is_18(writer)) ||
             (f->extension && !catalog_extension(catalog, f->extension)) ||
             (f->args_count && !is_listed(catalog, f->args[0])))
@@ -367,7 +373,8 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     }
     const AggInfo *aggs = agg_rows(&count);
     for (uint32_t i = 0; i < count; i++) {
-        if ((!aggs[i].is_newer || writer_is_18(writer)) && is_listed(catalog, aggs[i].result))
+        if (view_wants(writer, aggs[i].oid, aggs[i].name) &&
+            (!aggs[i].is_newer || writer_is_18(writer)) && is_listed(catalog, aggs[i].result))
             write_proc(writer, &(ProcRow){.oid = aggs[i].oid,
                                           .name = aggs[i].name,
                                           .kind = 'a',

@@ -56,5 +56,6 @@ Status large_each_page(const LargeStore *store, const LargeObject *object, Large
 
 /* views.c: empty if the object has no comment or does not exist. */
 Status large_comment(Ctx *ctx, Scope *scope, const Catalog *catalog, Oid oid, Str *out);
+Status large_exists(Ctx *ctx, Scope *scope, const Catalog *catalog, Oid oid, bool *out);
 
 #endif

@@ -93,15 +93,35 @@ Status view_pg_largeobject_comments(Ctx *ctx, RowWriter *writer, const Catalog *
     return store.snapshot ? large_each(&store, write_comment, writer) : OK;
 }
 
-Status large_comment(Ctx *ctx, Scope *scope, const Catalog *catalog, Oid oid, Str *out)
+/* *out is NULL if there is none. */
+static Status find_object(Ctx *ctx, Scope *scope, const Catalog *catalog, Oid oid,
+                          LargeObject **out)
 {
     LargeStore store = store_of(catalog, ctx, scope);
-    LargeObject *object = NULL;
-    Status st = store.snapshot ? large_find(&store, oid, &object) : OK;
 
-    *out = object ? object->head.object.comment : STR("");
+    *out = NULL;
+    Status st = store.snapshot ? large_find(&store, oid, out) : OK;
     if (st != E_UNDEFINED_OBJECT)
         return st;
     error_clear(ctx);
+    *out = NULL;
     return OK;
+}
+
+Status large_comment(Ctx *ctx, Scope *scope, const Catalog *catalog, Oid oid, Str *out)
+{
+    LargeObject *object;
+    Status st = find_object(ctx, scope, catalog, oid, &object);
+
+    *out = object ? object->head.object.comment : STR("");
+    return st;
+}
+
+Status large_exists(Ctx *ctx, Scope *scope, const Catalog *catalog, Oid oid, bool *out)
+{
+    LargeObject *object;
+    Status st = find_object(ctx, scope, catalog, oid, &object);
+
+    *out = object != NULL;
+    return st;
 }

@@ -18,8 +18,8 @@ typedef struct Definition {
     bool is_set;     /* although it has no outputs */
     bool is_one_row; /* although it has outputs */
     bool in_information_schema;
-    bool sees_only_catalog; /* although it is PL/pgSQL */
-    bool is_newer;          /* as in FuncInfo */
+    bool is_internal; /* written in C; the body is its name */
+    bool is_newer;    /* as in FuncInfo */
 } Definition;
 
 static const Definition definitions[] = {
@@ -73,6 +73,7 @@ static Routine routine_of(const Definition *row, const RoutineSetting *search_pa
 {
     bool is_sql = strncmp(row->body, "SELECT", strlen("SELECT")) == 0;
     bool is_set = row->is_set || (*row->outputs && !row->is_one_row);
+    Oid language = is_sql ? LANGUAGE_SQL : LANGUAGE_PLPGSQL;
     Params params = {0};
 
     add_params(&params, row->inputs, PARAM_IN);
@@ -89,7 +90,7 @@ static Routine routine_of(const Definition *row, const RoutineSetting *search_pa
                                      .name = str_from(row->name)},
                      .head.signature = {(const char *)signature, inputs * sizeof(Oid)},
                      .kind = ROUTINE_FUNCTION,
-                     .language = is_sql ? LANGUAGE_SQL : LANGUAGE_PLPGSQL,
+                     .language = row->is_internal ? LANGUAGE_INTERNAL : language,
                      .params_count = params.count,
                      .params = params.data,
                      .result = type_named(str_from(row->result)),
@@ -102,7 +103,7 @@ static Routine routine_of(const Definition *row, const RoutineSetting *search_pa
                      .cost = 100,
                      .rows = is_set ? 1000 : 0,
                      .body = str_from(row->body),
-                     .settings_count = is_sql || row->sees_only_catalog,
+                     .settings_count = is_sql,
                      .settings = search_path};
 }
 

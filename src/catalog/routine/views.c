@@ -155,6 +155,8 @@ Status view_user_routines(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     uint32_t count;
     const Routine *builtin = builtin_routines(&count);
 
+    if (!view_wants_built_in(writer))
+        count = 0;
     for (uint32_t i = 0; i < count; i++) {
         const Object *object = &builtin[i].head.object;
         if (view_wants(writer, object->oid, object->name.ptr) &&
@@ -320,5 +322,8 @@ static bool write_constraint(void *arg, const Object *object)
 
 Status view_trigger_constraints(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    return walk((ViewWalk){ctx, writer, catalog}, OBJECT_TRIGGER, write_constraint);
+    ViewWalk state = {ctx, writer, catalog};
+
+    view_each_part(writer, OBJECT_TRIGGER, write_constraint, &state);
+    return ctx->error.status;
 }

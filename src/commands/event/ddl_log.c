@@ -7,8 +7,8 @@
 #include "catalog/external/external.h"
 #include "catalog/routine/routine.h"
 #include "commands/ddl_int.h"
+#include "commands/introspect/identity.h"
 #include "commands/materialized.h"
-#include "sql/deparse.h"
 
 #include <ctype.h>
 
@@ -16,27 +16,12 @@ enum { CLASS_TYPE = 1247, CLASS_RELATION = 1259, CLASS_CONSTRAINT = 2606, CLASS_
 
 static const char *quoted(Ddl *d, Str name)
 {
-    StrBuf *text = scope_new(d->scope, StrBuf);
-
-    strbuf_init_in(text, d->scope);
-    sql_quote_identifier(text, name);
-    return strbuf_c(text);
+    return str_to_c(d->scope, identity_quote(d->scope, name));
 }
 
-/* With its schema, unless the standard names it. */
 static const char *type_identity(Ddl *d, Oid oid)
 {
-    const TypeInfo *info = type_info(oid);
-    BindEnv env = *d->bind;
-
-    env.search_path_count = 0;
-    const char *name = sql_type_format(&env, d->scope, sql_type(oid));
-    if (info && info->element)
-        info = type_info(info->element);
-    if (info == NULL || strchr(name, '.') || strcmp(info->name, info->sql_name) != 0 ||
-        info->oid == OID_NUMERIC || info->oid == OID_INTERVAL || info->oid == OID_BIT)
-        return name;
-    return scope_printf(d->scope, "pg_catalog.%s", name);
+    return str_to_c(d->scope, identity_of_type(d->scope, d->bind, oid));
 }
 
 static void add_argument_types(Ddl *d, const ClassObject *object, LoggedObject *out)

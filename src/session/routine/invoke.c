@@ -5,6 +5,7 @@
 #include "catalog/acl.h"
 #include "catalog/property/property.h"
 #include "catalog/sync/versions.h"
+#include "commands/introspect/object_address.h"
 #include "exec/agg/agg_routine.h"
 #include "exec/eval/scalar.h"
 #include "exec/row_store.h"
@@ -214,16 +215,26 @@ void routine_append_signature(const Invocation *invocation, StrBuf *out)
         strbuf_append_str(out, routine->head.object.name);
 }
 
+/* The planner evaluates constants and samples with a Ctx of its own. */
+static Status check_context(const FuncCall *call)
+{
+    Session *session = call->session ? call->session->session : NULL;
+
+    if (session && call->ctx == &session->ctx)
+        return OK;
+    return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
+                       "function %s cannot be called in this context", call->func->name);
+}
+
 static Status call_once(const FuncCall *call, const Datum *args, uint32_t args_count,
                         Invocation *invocation)
 {
-    Session *session = call->session ? call->session->session : NULL;
     const RoutineCall *site = (const RoutineCall *)call->func;
+    Status st = check_context(call);
 
-    /* The planner evaluates constants and samples with a Ctx of its own. */
-    if (session == NULL || call->ctx != &session->ctx)
-        return error_raise(call->ctx, E_FEATURE_NOT_SUPPORTED,
-                           "function %s cannot be called in this context", site->info.name);
+    if (st != OK)
+        return st;
+    Session *session = call->session->session;
     invocation->call = site;
     invocation->args = args;
     invocation->columns = site->columns;
@@ -242,6 +253,11 @@ static Status call_once(const FuncCall *call, const Datum *args, uint32_t args_c
 static Status call_scalar(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
 {
     Status st = OK;
+
+    if (((const RoutineCall *)call->func)->routine->language == LANGUAGE_INTERNAL) {
+        TRY(check_context(call));
+        return object_address_call(call, args, rows, out);
+    }
     Datum *values = scope_new_array(call->scope, Datum, call->args_count + 1);
 
     for (uint32_t row = 0; row < rows; row++) {

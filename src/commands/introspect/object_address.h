@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// pg_identify_object, pg_identify_object_as_address and pg_get_object_address. They are built-in
+// routines in the language internal (catalog/routine/builtin_addresses.def). The session's thread.
+#ifndef DBASPOT_COMMANDS_INTROSPECT_OBJECT_ADDRESS_H
+#define DBASPOT_COMMANDS_INTROSPECT_OBJECT_ADDRESS_H
+
+#include "func/func.h"
+
+/* The kernel of a call of one of them. */
+Status object_address_call(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out);
+
+#endif
