@@ -15,6 +15,7 @@
 #include "catalog/system_views.h"
 #include "catalog/table_layout.h"
 #include "catalog/table_shards.h"
+#include "commands/introspect/system_name.h"
 #include "commands/options.h"
 #include "commands/table/clean_indexes.h"
 #include "commands/table/vector_index.h"
@@ -252,9 +253,11 @@ static const Object *find_relation(Session *session, const AstName *name)
 
 static Status lock_named(Session *session, const AstLock *ast, const AstTableRef *ref)
 {
-    const SystemView *catalog = table_locks_find_catalog(session, &ref->name);
+    BindEnv env;
     Status st;
 
+    session_bind_env(session, &env, NULL, 0);
+    const SystemView *catalog = system_name_resolve(&env, &ref->name);
     if (catalog)
         return table_locks_take_catalog(session, catalog, ast);
     do {

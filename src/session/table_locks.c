@@ -111,26 +111,6 @@ done:
     return st;
 }
 
-const SystemView *table_locks_find_catalog(Session *session, const AstName *name)
-{
-    BindEnv env;
-
-    if (name->schema.ptr)
-        return session_find_relation(session, name) ? NULL
-                                                    : system_view_find(name->schema, name->name);
-    session_bind_env(session, &env, NULL, 0);
-    for (uint32_t i = 0; i < env.search_path_count; i++) {
-        const Object *schema = catalog_by_oid(session->catalog, env.search_path[i]);
-
-        if (catalog_relation(session->catalog, env.search_path[i], name->name))
-            return NULL;
-        const SystemView *view = schema ? system_view_find(schema->name, name->name) : NULL;
-        if (view)
-            return view;
-    }
-    return NULL;
-}
-
 Status table_locks_take_catalog(Session *session, const SystemView *catalog, const AstLock *ast)
 {
     bool is_allowed = (TableLock)ast->mode == TABLE_ACCESS_SHARE

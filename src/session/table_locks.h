@@ -11,8 +11,7 @@
    STATUS_LOCK_WAIT: the statement runs again. STATUS_RETRY: so it does now, for the catalog has
    changed. */
 Status table_locks_take(Session *session, const Object *relation, const AstLock *ast, bool only);
-/* The system catalog or view that the name means; NULL if it means another relation, or none. */
-const struct SystemView *table_locks_find_catalog(Session *session, const AstName *name);
+struct SystemView;
 /* Only LOCK TABLE takes such a lock, so it delays neither the catalog's readers nor DDL. */
 Status table_locks_take_catalog(Session *session, const struct SystemView *catalog,
                                 const AstLock *ast);

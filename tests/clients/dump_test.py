@@ -129,6 +129,11 @@ def test_privileges_on_extension_functions_are_restored():
     psql("postgres", "DROP DATABASE hardened; DROP DATABASE restored;")
 
 
+def test_system_catalogs_are_dumped():
+    expect("\n1663\tpg_default\t10\t" in dump("postgres", "-t", "pg_tablespace"), True)
+    expect(psql("postgres", "COPY pg_tablespace (spcname) TO STDOUT"), "pg_default\npg_global\n")
+
+
 def test_a_parallel_dump_recreates_its_database():
     """pg_dump -j shares a snapshot; pg_restore -C -j creates the database."""
     text = dump("original")

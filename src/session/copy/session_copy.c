@@ -3,6 +3,7 @@
 // COPY: into a table from the client or a file, out of a table or a query to the client or a file.
 // This is the statement, with its plans and waits; the layer copy/ moves the rows. One thread.
 #include "catalog/acl.h"
+#include "commands/introspect/system_name.h"
 #include "copy/copy_in.h"
 #include "copy/copy_out.h"
 #include "copy/copy_target.h"
@@ -336,16 +337,54 @@ void session_copy_fail(Session *session, Str reason)
         copy->fail_reason = str_copy(copy->scope, reason);
 }
 
-/* SELECT of the table's columns, or the statement that was given. */
-static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, PlannedStatement *plan)
+static Status select_from_table(Session *session, const AstCopy *ast, StrBuf *text)
 {
     Status st = OK;
     Scope *scope = session->request.scope;
     const Table *table;
     uint32_t *column_at;
     uint32_t count;
+
+    TRY(find_table(session, ast, &table));
+    TRY(copy_find_columns(&session->ctx, scope, table, &ast->columns, &column_at, &count));
+    strbuf_append_c(text, "SELECT ");
+    for (uint32_t i = 0; i < count; i++) {
+        if (i)
+            strbuf_append_c(text, ", ");
+        sql_quote_identifier(text, table->columns[column_at[i]].name);
+    }
+    strbuf_append_c(text, copy_from_words(session->catalog, scope, table));
+    copy_append_table(session->catalog, text, table);
+done:
+    return st;
+}
+
+static Status select_from_catalog(Session *session, const AstCopy *ast, const SystemView *view,
+                                  StrBuf *text)
+{
+    if (!system_view_is_table(view)) {
+        error_raise(&session->ctx, E_WRONG_OBJECT_TYPE, "cannot copy from view \"%s\"", view->name);
+        error_hint(&session->ctx, "Try the COPY (SELECT ...) TO variant.");
+        return E_WRONG_OBJECT_TYPE;
+    }
+    strbuf_append_c(text, ast->columns.count ? "SELECT " : "SELECT *");
+    for (uint32_t i = 0; i < ast->columns.count; i++) {
+        if (i)
+            strbuf_append_c(text, ", ");
+        sql_quote_identifier(text, ast->columns.items[i]);
+    }
+    strbuf_printf(text, " FROM %s.%s", view->schema, view->name);
+    return OK;
+}
+
+/* SELECT of the table's columns, or the statement that was given. */
+static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, PlannedStatement *plan)
+{
+    Status st = OK;
+    Scope *scope = session->request.scope;
     SqlType *params = NULL;
     uint32_t params_count = 0;
+    BindEnv env;
     StrBuf text;
 
     strbuf_init(&text);
@@ -355,16 +394,10 @@ static Status plan_copy_to(Session *session, Run *run, const AstCopy *ast, Plann
             FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY query must have a RETURNING clause");
         goto done;
     }
-    TRY(find_table(session, ast, &table));
-    TRY(copy_find_columns(&session->ctx, scope, table, &ast->columns, &column_at, &count));
-    strbuf_append_c(&text, "SELECT ");
-    for (uint32_t i = 0; i < count; i++) {
-        if (i)
-            strbuf_append_c(&text, ", ");
-        sql_quote_identifier(&text, table->columns[column_at[i]].name);
-    }
-    strbuf_append_c(&text, copy_from_words(session->catalog, scope, table));
-    copy_append_table(session->catalog, &text, table);
+    session_bind_env(session, &env, NULL, 0);
+    const SystemView *catalog = system_name_resolve(&env, &ast->table->name);
+    TRY(catalog ? select_from_catalog(session, ast, catalog, &text)
+                : select_from_table(session, ast, &text));
     TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
 done:
     strbuf_free(&text);
