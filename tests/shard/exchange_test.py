@@ -10,7 +10,7 @@ import itertools
 import os
 import pathlib
 
-from sharded import ShardedServer, exchanges, expect, expect_equal, wait_for, wire
+from sharded import ShardedServer, exchanges, expect, expect_equal, expect_error, wait_for, wire
 
 # Equal values are spelled differently in `n` and `f`, and every column but the key has NULLs.
 TABLES = """
@@ -100,6 +100,46 @@ def test_fragments_see_the_writes_of_their_transaction(server):
             expect_equal(other.rows(JOIN), before)
             for one in (whole, client):
                 one.rows("ROLLBACK")
+
+
+MANY_WRITES = """
+    INSERT INTO written SELECT g, g % 100, 'new' FROM generate_series(2001, 40000) g;
+    UPDATE written SET x = -x, s = repeat(md5(k::text), 2000) WHERE k IN (5, 6); DELETE FROM written WHERE k % 9 = 0 AND k < 3000;
+    SAVEPOINT s; DELETE FROM written WHERE k < 500; ROLLBACK TO s"""
+FEW_READS = (
+    "SELECT count(*), sum(x), max(md5(s)) FROM written WHERE k < 1500",
+    "SELECT k FROM written WHERE k BETWEEN 1000 AND 2500 AND x = 7 ORDER BY s, k",
+    "SELECT count(*), sum(x) FROM written JOIN generate_series(1, 9) g ON g = x WHERE k < 1500",
+    "SELECT k FROM written WHERE k < 1500 ORDER BY x DESC, k LIMIT 5",
+)
+
+
+def test_a_query_that_reads_less_than_was_written_runs_at_the_shards(server):
+    table = "CREATE TABLE written (k int PRIMARY KEY, x int, s text) {}; INSERT INTO written SELECT g, g % 100 FROM generate_series(1, 2000) g"
+    with connect(server, "-c search_path=whole") as whole, connect(server) as other:
+        whole.rows(table.format(""))
+        other.rows(table.format("WITH (shards = 3, replicas = 1)"))
+        other.rows("ANALYZE written")
+        for node, level in zip(server.cluster.roles()[:2], ("REPEATABLE READ", "READ COMMITTED"), strict=True):
+            with wire.Client(node, options="-c dbaspot.fragment_rows=10") as client:
+                for one in (whole, client):
+                    one.rows(f"BEGIN ISOLATION LEVEL {level}")
+                    for statement in MANY_WRITES.split(";"):
+                        one.rows(statement)
+                for text in FEW_READS:
+                    # On a busy machine a try can take too long.
+                    wait_for(lambda text=text: exchanges(client, text)[0]["Nodes"], text)
+                    expect_equal((text, client.rows(text)), (text, whole.rows(text)))
+                # Too much output for a try, and writes beside the reads.
+                for text in ("SELECT length(v) FROM (SELECT repeat('x', 20000 + x) v FROM written WHERE k < 1500 OFFSET 0) w ORDER BY v",
+                             "DECLARE c CURSOR FOR SELECT k FROM written WHERE k < 1500 AND x < 50; DELETE FROM written WHERE k = 2; MOVE ALL c",
+                             "UPDATE written SET x = (SELECT sum(x) FROM written WHERE k < 1500) WHERE k < 40; " + FEW_READS[0]):
+                    expect_equal(*([message.body for message in one.run(text) if message.kind in "DCE"] for one in (client, whole)))
+                expect_error(client, "SELECT sum(1 / (k - 1400)) FROM written WHERE k < 1500", "22012")
+                for one in (whole, client):
+                    one.rows("ROLLBACK")
+        for one in (whole, other):
+            one.rows("DROP TABLE written")
 
 
 def test_rows_bypass_the_coordinator(server):

@@ -33,6 +33,7 @@ typedef struct FragmentTask {
     uint32_t node;     /* set by `start`, as is the rest */
     uint64_t lent_id;  /* of the set's copy of those writes; 0: none */
     void *call;
+    Str output;      /* all of it, if it has no `call` */
     bool has_output; /* from its start, not yet fetched */
 } FragmentTask;
 
@@ -45,6 +46,10 @@ typedef struct FragmentOps {
      */
     Status (*start)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
                     uint32_t count);
+    /* Instead of `start`, without a copy of the transaction's writes: they run to their end while
+       it waits. *is_done is false if one fails, takes long or has much output. None exchanges. */
+    Status (*try_at_once)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
+                          uint32_t count, bool *is_done);
     /* Whole outputs, perhaps none, valid until the next call. One thread for each task at a time.
      */
     Status (*fetch)(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last);

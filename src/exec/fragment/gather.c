@@ -2,9 +2,11 @@
 //
 // The gather on the coordinator. When its turn comes it computes the fragment's constants and
 // inputs, starts it in every set, and reads each set's output as a morsel. It runs the fragment
-// itself, on fetched rows, if its tables are not colocated at the snapshot, if it reads far less
-// than the transaction has written to them, if an input is too large, or if a constant fails that
-// might never be needed.
+// itself, on fetched rows, if its tables are not colocated at the snapshot, if an input is too
+// large, or if a constant fails that might never be needed.
+//
+// A start copies the transaction's writes to the fragment's tables. One that reads far less is only
+// tried, which needs no copy, and runs here if that fails.
 //
 // Partitions with different layouts share the inputs, but each layout has a fragment of its own, a
 // leg. Partitions that are not colocated in spite of one layout get a gather each.
@@ -56,6 +58,7 @@ typedef struct Gather {
     InputRows *inputs;
     ARRAY(FragmentTask *) tasks; /* of all legs */
     bool is_colocated;           /* each leg's tables are */
+    bool is_tried;               /* see FragmentOps.try_at_once */
     bool exchanges;
     bool may_end_early;
 } Gather;
@@ -227,6 +230,19 @@ static bool copies_too_much(const Gather *self)
     return writes > COPIES_OF_FETCH * rows;
 }
 
+/* A try gives all rows at once, which a LIMIT above may not need. */
+static bool is_worth_trying(const Query *query, const Gather *self)
+{
+    const Plan *top = self->fragment;
+
+    while (top->kind == PLAN_PROJECT)
+        top = top->children[0];
+    if (self->exchanges || query->env->snapshot->observer) /* see widens_reads */
+        return false;
+    return !self->may_end_early || top->kind == PLAN_LIMIT || top->kind == PLAN_SORT ||
+           top->kind == PLAN_AGGREGATE;
+}
+
 /* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
 static bool widens_reads(const Query *query, const Gather *self)
 {
@@ -288,7 +304,8 @@ static Status prepare_legs(Query *query, Gather *self, bool *is_remote)
         return OK;
     if (first->parts.scans.count == 0)
         merge_shards(&first->shards);
-    if (copies_too_much(self))
+    self->is_tried = copies_too_much(self);
+    if (self->is_tried && !is_worth_trying(query, self))
         return OK;
     for (uint32_t i = 0; st == OK && i < self->legs_count; i++)
         st = prune(query, self, &self->legs[i]);
@@ -325,7 +342,7 @@ static Status prepare(Query *query, Scope *scope, Gather *self, bool *is_remote)
     for (uint32_t i = 0; *is_remote && i < parts->inputs.count; i++) {
         bool is_done = false;
 
-        if (shards->can_exchange && exchange_is_direct(parts->inputs.data[i]))
+        if (shards->can_exchange && !self->is_tried && exchange_is_direct(parts->inputs.data[i]))
             TRY(produce(query, scope, self, i, &is_done));
         if (is_done)
             continue;
@@ -384,10 +401,11 @@ static void count_tasks(const Gather *self)
     }
 }
 
-static Status start_leg(Query *query, Scope *scope, Gather *self, Leg *leg)
+static Status start_leg(Query *query, Scope *scope, Gather *self, Leg *leg, bool *is_remote)
 {
     Status st = OK;
-    ReadObserver *observer = query->env->snapshot->observer;
+    const Snapshot *snapshot = query->env->snapshot;
+    ReadObserver *observer = snapshot->observer;
 
     leg->tasks = scope_new_array(scope, FragmentTask, leg->shards.count);
     for (uint32_t i = 0; i < leg->shards.count; i++)
@@ -398,22 +416,27 @@ static Status start_leg(Query *query, Scope *scope, Gather *self, Leg *leg)
         add_shard(scope, self, leg, shard);
     for (uint32_t i = 0; observer && i < leg->parts.relations.count; i++)
         observer->note(observer, leg->parts.relations.data[i], &(KeyRange){0}, NULL);
-    TRY(self->ops->start(query->ctx, scope, query->env->snapshot, leg->tasks, leg->tasks_count));
+    if (self->is_tried)
+        TRY(self->ops->try_at_once(query->ctx, scope, snapshot, leg->tasks, leg->tasks_count,
+                                   is_remote));
+    else
+        TRY(self->ops->start(query->ctx, scope, snapshot, leg->tasks, leg->tasks_count));
     for (uint32_t i = 0; i < leg->tasks_count; i++)
         array_push(scope, &self->tasks, &leg->tasks[i]);
-    for (uint32_t i = 0; i < leg->parts.scans.count; i++)
+    for (uint32_t i = 0; *is_remote && i < leg->parts.scans.count; i++)
         scan_count_usage(query, &leg->parts.scans.data[i]->scan, 1, 0);
 done:
     return st;
 }
 
-static Status start(Query *query, Scope *scope, Gather *self)
+/* Clears *is_remote if a try fails. */
+static Status start(Query *query, Scope *scope, Gather *self, bool *is_remote)
 {
     Status st = OK;
 
-    for (uint32_t i = 0; i < self->legs_count; i++)
-        TRY(start_leg(query, scope, self, &self->legs[i]));
-    if (self->counter)
+    for (uint32_t i = 0; *is_remote && i < self->legs_count; i++)
+        TRY(start_leg(query, scope, self, &self->legs[i], is_remote));
+    if (*is_remote && self->counter)
         count_tasks(self);
 done:
     return st;
@@ -498,7 +521,7 @@ static Status produce(Query *query, Scope *scope, Gather *consumer, uint32_t at,
         goto done;
     consumer->exchanges = true;
     input_rows_init(query->scope, INPUT_OUTBOXES, self->routes.lists_count, &consumer->inputs[at]);
-    TRY(start(query, scope, self));
+    TRY(start(query, scope, self, is_done));
     for (uint32_t i = 0; i < self->tasks.count; i++)
         TRY(await_outbox(query, self, self->tasks.data[i], &consumer->inputs[at]));
     if (counter) {
@@ -545,8 +568,9 @@ static Status gather_run(Query *query, void *arg)
     query->steps_end = &query->steps;
     query->counted = self->counter;
     TRY(prepare(query, scope, self, &is_remote));
+    if (is_remote)
+        TRY(start(query, scope, self, &is_remote));
     if (is_remote) {
-        TRY(start(query, scope, self));
         pipeline_add(query, &self->source, self->to);
     } else if (self->fragment && (!self->is_colocated || self->legs_count > 1)) {
         TRY(build_plan(query, fragment_gather_partitions(query->scope, self->fragment), self->to));

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Carries query fragments to the sets. Each has a connection of its own, apart from the
-// transaction's branches, so a branch lends it a copy of the transaction's writes.
+// transaction's branches, so a branch lends it a copy of the transaction's writes. A short one can
+// instead run within a call to the branch, which cannot write meanwhile.
 #include "exec/fragment/fragment.h"
 #include "shard/coord/remote_txn.h"
 
@@ -212,13 +213,59 @@ done:
     return remote_leave(self, st);
 }
 
+static Status try_at_once(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
+                          uint32_t count, bool *is_done)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(snapshot);
+
+    *is_done = false;
+    TRY(remote_enter(ctx, self));
+    if (cluster_protocol(*self->coordinator->service->home) < PROTOCOL_DIRECTORY_FORMAT_6)
+        goto done;
+    txn_offer_route(self->txn, false);
+    TRY(remote_settle_batch(ctx, self));
+    TRY(read_time_prepare(ctx, self, count == 1 ? READ_ONE_SET : READ_UNCHECKED,
+                          snapshot->cluster_ts));
+    for (const FragmentTask *task = tasks; task < tasks + count; task++) {
+        StrBuf *body =
+            remote_request(self, task->set, CALL_TRY_FRAGMENT, snapshot->cluster_ts, NULL);
+        bytes_put_u64(body, remote_own_mark(snapshot));
+        bytes_put_u64(body, program_digest);
+        bytes_put_str(body, strbuf_str(&task->pieces));
+        bytes_put_str(body, strbuf_str(&task->request));
+    }
+    remote_block(self);
+    TRY(remote_exchange(ctx, self));
+    TRY(read_time_accept(ctx, self));
+    *is_done = true;
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
+        ByteReader *reply = remote_reply(self, task->set);
+
+        *is_done &= bytes_take_u8(reply) != 0;
+        TRY(call_check(ctx, reply));
+        task->node = self->branches[task->set]->call->call.node;
+        if (*is_done)
+            task->output = str_copy(scope, reply->rest);
+    }
+    TRY(remote_check_drawn(ctx, self));
+done:
+    return remote_leave(self, st);
+}
+
 static Status fetch(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last)
 {
     SetCall *call = task->call;
-    WorkerPool *pool = call->coordinator->node->pool;
     Status st = OK;
 
+    if (call == NULL) {
+        *out = task->output;
+        *is_last = true;
+        return OK;
+    }
     if (!task->has_output) {
+        WorkerPool *pool = call->coordinator->node->pool;
+
         set_call_begin(call, CALL_FETCH, (SetHeader){0});
         exec_pool_wait_begin(pool);
         st = set_call_run(ctx, call);
@@ -231,4 +278,4 @@ static Status fetch(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last)
 }
 
 const FragmentOps remote_fragment_ops = {
-    .locate = locate, .steer = steer, .start = start, .fetch = fetch};
+    .locate = locate, .steer = steer, .start = start, .try_at_once = try_at_once, .fetch = fetch};

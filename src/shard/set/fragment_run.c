@@ -2,6 +2,7 @@
 //
 // A query fragment at a set's leader. It runs on a thread of its own and the node's worker pool,
 // and pauses while its output waits to be fetched. It ends with its branch, and so does its outbox.
+// One that is only tried ends with its call, so it can read the branch's writes without a copy.
 #include "exec/fragment/fragment.h"
 #include "shard/set/lent_writes.h"
 #include "shard/set/outboxes.h"
@@ -12,6 +13,8 @@
 #define FETCH_BYTES_MIN  ((size_t)256 << 10)
 /* A fetch returns this often, so that the coordinator notices a cancel. */
 #define FETCH_NS         (20 * SHARD_MS_NS)
+/* A try cannot be cancelled, and delays whatever waits for the branch's call. */
+#define TRY_NS           (250 * SHARD_MS_NS)
 
 typedef struct FragmentRun {
     ShardService *service;
@@ -73,23 +76,18 @@ static void run_main(void *arg)
     mutex_unlock(&run->mutex);
 }
 
-void fragment_run_end(Branch *branch)
+static void run_stop(FragmentRun *run)
 {
-    FragmentRun *run = branch->fragment;
-
-    if (!run)
-        return;
     mutex_lock(&run->mutex);
     run->is_cancelled = true;
     run->is_wanted = false;
     condition_broadcast(&run->changed);
     mutex_unlock(&run->mutex);
     thread_join(&run->thread);
-    if (run->outbox_id)
-        outboxes_remove(run->service->outboxes, run->outbox_id);
-    branch->fragment = NULL;
-    branch->participant->service->fragments_count--;
-    branch->participant->leader->fragments--;
+}
+
+static void run_free(FragmentRun *run)
+{
     ctx_free(&run->ctx);
     strbuf_free(&run->queued);
     condition_free(&run->changed);
@@ -97,14 +95,28 @@ void fragment_run_end(Branch *branch)
     scope_close(run->scope);
 }
 
+void fragment_run_end(Branch *branch)
+{
+    FragmentRun *run = branch->fragment;
+
+    if (!run)
+        return;
+    run_stop(run);
+    if (run->outbox_id)
+        outboxes_remove(run->service->outboxes, run->outbox_id);
+    branch->fragment = NULL;
+    branch->participant->service->fragments_count--;
+    branch->participant->leader->fragments--;
+    run_free(run);
+}
+
 static void free_writes(void *writes)
 {
     writeset_free(writes);
 }
 
-/* Takes over the transaction's writes, which may be NULL. */
-static FragmentRun *run_new(const Participant *participant, const Snapshot *pinned,
-                            WriteSet *writes, Str pieces, Str request)
+static FragmentRun *run_new(const Participant *participant, const Snapshot *pinned, Str pieces,
+                            Str request)
 {
     Node *node = participant->node;
     Scope *scope = scope_open(NULL, "fragment");
@@ -114,8 +126,6 @@ static FragmentRun *run_new(const Participant *participant, const Snapshot *pinn
     FragmentRun *run = scope_new(scope, FragmentRun);
     Snapshot *snapshot = scope_new(scope, Snapshot);
     *snapshot = *pinned;
-    snapshot->own = writes;
-    scope_defer(scope, free_writes, writes);
     run->service = participant->service;
     run->is_wanted = true;
     run->scope = scope;
@@ -135,14 +145,22 @@ static FragmentRun *run_new(const Participant *participant, const Snapshot *pinn
     return run;
 }
 
-static Status await_pieces(Ctx *ctx, Served *call, Str pieces)
+static KeyPlace *places_of(Scope *scope, Str pieces, uint32_t *count)
 {
-    uint32_t count = (uint32_t)(pieces.len / sizeof(RelationId));
-    KeyPlace *places = scope_new_array(call->scope, KeyPlace, count + 1);
+    *count = (uint32_t)(pieces.len / sizeof(RelationId));
+    KeyPlace *places = scope_new_array(scope, KeyPlace, *count + 1);
     ByteReader ids = {.rest = pieces};
 
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < *count; i++)
         places[i].relation = bytes_take_u32(&ids);
+    return places;
+}
+
+static Status await_pieces(Ctx *ctx, Served *call, Str pieces)
+{
+    uint32_t count;
+    const KeyPlace *places = places_of(call->scope, pieces, &count);
+
     return participant_await_reads(ctx, call->participant, call->header.read_ts, places, count);
 }
 
@@ -212,13 +230,59 @@ Status fragment_serve_start(Ctx *ctx, Served *call)
         call->participant->leader->fragments--;
         return ctx->error.status;
     }
+    Snapshot with_writes = *snapshot;
+    with_writes.own = writes;
     FragmentRun *run = call->branch->fragment =
-        run_new(call->participant, snapshot, writes, pieces, call->body.rest);
+        run_new(call->participant, &with_writes, pieces, call->body.rest);
+    scope_defer(run->scope, free_writes, writes);
     call->service->fragments_count++;
     TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
     if (awaits_output)
         TRY(fragment_serve_fetch(ctx, call));
 done:
+    return st;
+}
+
+/* Whether it ends in time, without an error and with all its output in the queue. */
+static bool run_completes(FragmentRun *run)
+{
+    int64_t deadline_ns = clock_mono_ns() + TRY_NS;
+
+    mutex_lock(&run->mutex);
+    while (!run->is_done && run->queued.len < QUEUED_BYTES_MAX &&
+           condition_wait_until(&run->changed, &run->mutex, deadline_ns)) {
+    }
+    bool is_done = run->is_done;
+    mutex_unlock(&run->mutex);
+    run_stop(run);
+    return is_done && run->ctx.error.status == OK;
+}
+
+/* The coordinator meets the fragment's error again, if it needs the row that has it. */
+Status fragment_serve_try(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    WriteMark own_mark = bytes_take_u64(&call->body);
+    uint64_t digest = bytes_take_u64(&call->body);
+    Str pieces = bytes_take_str(&call->body), request = bytes_take_str(&call->body);
+    uint32_t count;
+    KeyPlace *places = places_of(call->scope, pieces, &count);
+    const Snapshot *snapshot;
+    FragmentRun *run = NULL;
+    bool is_done = false;
+
+    TRY(reads_open_own(ctx, call, own_mark, places, count, &snapshot));
+    if (digest == program_digest) {
+        run = run_new(call->participant, snapshot, pieces, request);
+        TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
+        is_done = run_completes(run);
+    }
+    bytes_put_u8(call->reply, is_done);
+    if (is_done)
+        strbuf_append_str(call->reply, strbuf_str(&run->queued));
+done:
+    if (run)
+        run_free(run);
     return st;
 }
 

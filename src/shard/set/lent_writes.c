@@ -35,7 +35,7 @@ Status lent_writes_serve(Ctx *ctx, Served *call)
 
     lent_writes_drop(call->branch);
     writeset_use_pool(copy, storage_pool(call->participant->node->storage));
-    TRY(reads_open_own(ctx, call, own_mark, &snapshot));
+    TRY(reads_open_own(ctx, call, own_mark, NULL, 0, &snapshot));
     while (snapshot->own && call->body.rest.len && !call->body.bad) {
         RelationId piece = bytes_take_u32(&call->body);
 

@@ -187,8 +187,9 @@ Status branch_snapshot(Ctx *ctx, Served *call, WriteMark own_mark, const Snapsho
 void reads_choose_timestamp(Served *call);
 /* Checks the request, and puts the timestamp into the reply. */
 Status reads_open_piece(Ctx *ctx, Served *call, RelationId piece, const Snapshot **out);
-/* The same for a call that reads only the branch's writes before the mark. */
-Status reads_open_own(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out);
+/* The same for a call that reads the places, and the branch's writes before the mark. */
+Status reads_open_own(Ctx *ctx, Served *call, WriteMark own_mark, KeyPlace *places, uint32_t count,
+                      const Snapshot **out);
 
 /* watch.c */
 void watch_note_locked(Participant *self, const WriteSet *set);

@@ -43,9 +43,10 @@ Status reads_open_piece(Ctx *ctx, Served *call, RelationId piece, const Snapshot
                          &(PlaceList){.data = &(KeyPlace){.relation = piece}, .count = 1}, out);
 }
 
-Status reads_open_own(Ctx *ctx, Served *call, WriteMark own_mark, const Snapshot **out)
+Status reads_open_own(Ctx *ctx, Served *call, WriteMark own_mark, KeyPlace *places, uint32_t count,
+                      const Snapshot **out)
 {
-    return open_snapshot(ctx, call, own_mark, &(PlaceList){0}, out);
+    return open_snapshot(ctx, call, own_mark, &(PlaceList){.data = places, .count = count}, out);
 }
 
 Status reads_serve_get(Ctx *ctx, Served *call)
