@@ -38,7 +38,7 @@ struct RowHolder {
     HeldRows held;
     uint32_t unheld_count; /* of the next rows */
     bool is_due;
-    Scope *row_scope; /* of a statement, whose worker's batch scope has the rows that come */
+    Scope *row_scope; /* NULL for COPY; an INSERT has its input in the worker's batch scope */
 };
 
 static bool reaches_shards(const ModifyPlan *plan)
@@ -135,7 +135,8 @@ static Status finish_rows(RowWriter *writer, const Batch *rows)
     return st == OK ? row_writer_after(writer, MODIFY_INSERT, rows) : st;
 }
 
-static Status write_row(RowWriter *writer, const Batch *row)
+/* COPY cannot run again, so it repeats the row. */
+static Status insert_until_done(RowWriter *writer, const Batch *row)
 {
     TxnSavepoint before = txn_savepoint(writer->txn);
     Ctx *ctx = writer->worker->ctx;
@@ -146,14 +147,12 @@ static Status write_row(RowWriter *writer, const Batch *row)
         TRY(ctx_check_cancel(ctx));
     }
     ASSERT(st != STATUS_LOCK_WAIT); /* with triggers, it waits in place */
-    TRY(st);
-    TRY(finish_rows(writer, row));
 done:
     return st;
 }
 
-static Status write_batch(RowWriter *writer, const Batch *rows, const uint32_t *positions,
-                          uint32_t *failed)
+static Status write_batch(const RowHolder *self, RowWriter *writer, const Batch *rows,
+                          const uint32_t *positions, uint32_t *failed)
 {
     Status st = OK;
     Worker *worker = writer->worker;
@@ -168,7 +167,10 @@ static Status write_batch(RowWriter *writer, const Batch *rows, const uint32_t *
         TRY(ctx_check_cancel(worker->ctx));
         scope_reset(worker->batch);
         batch_range(&row, worker->batch, rows, i, 1);
-        TRY(is_done ? finish_rows(writer, &row) : write_row(writer, &row));
+        if (!is_done)
+            TRY(self->row_scope ? row_writer_insert(writer, &row)
+                                : insert_until_done(writer, &row));
+        TRY(finish_rows(writer, &row));
     }
 done:
     return st;
@@ -183,7 +185,7 @@ Status row_holder_write(RowHolder *self, uint32_t *failed)
 
         for (uint32_t i = 0; i < run->rows.batches.count && run->rows.batches.data[i].rows_count;
              i++) {
-            TRY(write_batch(run->writer, &run->rows.batches.data[i], positions, failed));
+            TRY(write_batch(self, run->writer, &run->rows.batches.data[i], positions, failed));
             positions += run->rows.batches.data[i].rows_count;
         }
     }
