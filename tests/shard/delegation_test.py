@@ -51,6 +51,15 @@ def test_every_node_sees_acknowledged_commits(server):
             expect_equal(reader.value(text), str(wanted))
 
 
+def test_a_follower_identifies_the_newest_objects(server):
+    with sessions(server, "identified") as (leader, follower, _):
+        for _ in range(10):
+            follower.begin()
+            large = leader.value("SELECT lo_create(0)")
+            expect_equal(follower.value(f"SELECT (pg_identify_object(2613, {large}, 0)).identity"), large)
+            follower.rows(f"SELECT lo_unlink({large}); COPY pg_tablespace TO STDOUT; COMMIT")
+
+
 def test_a_delegation_ends_although_the_boot_clock_stands_still(server):
     """Two of the sets do not need the paused leader, so only the end of the delegation keeps the follower from answering."""
     with ShardedCluster(server.cluster.program, size=0, flags=STEADY) as cluster:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A user's relation hides a system view that comes later in the search path. See system_name.h.
+// Goes through the search path as the binder does, so a user's relation hides a system view that
+// comes later in it. See system_name.h.
 #include "commands/introspect/system_name.h"
 
 #include "commands/introspect/describe_int.h"

@@ -4,6 +4,7 @@
 // stores. See definition.h.
 #include "commands/routine/definition.h"
 
+#include "catalog/routine/language.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/stored/stored.h"
 #include "sql/deparse.h"
@@ -176,8 +177,7 @@ static Status append_routine(DefinitionRequest *r, const Routine *routine)
     strbuf_append_c(r->out, is_procedure ? ")" : ")\n RETURNS ");
     if (!is_procedure)
         append_result(r, routine);
-    strbuf_printf(r->out, "\n LANGUAGE %s\n",
-                  routine->language == LANGUAGE_SQL ? "sql" : "plpgsql");
+    strbuf_printf(r->out, "\n LANGUAGE %s\n", language_by_oid(routine->language)->name);
     append_attributes(r, routine);
     while (routine->body.len && strstr(routine->body.ptr, tag))
         tag = scope_printf(r->scope, "%sx", tag);

@@ -256,6 +256,7 @@ static Status call_scalar(FuncCall *call, const Vector *const *args, uint32_t ro
 
     if (((const RoutineCall *)call->func)->routine->language == LANGUAGE_INTERNAL) {
         TRY(check_context(call));
+        TRY(move_to_leader(call->session->session, call->ctx)); /* as for a query of the catalogs */
         return object_address_call(call, args, rows, out);
     }
     Datum *values = scope_new_array(call->scope, Datum, call->args_count + 1);
