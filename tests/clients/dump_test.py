@@ -134,6 +134,14 @@ def test_system_catalogs_are_dumped():
     expect(psql("postgres", "COPY pg_tablespace (spcname) TO STDOUT"), "pg_default\npg_global\n")
 
 
+def test_a_pattern_may_match_system_catalogs():
+    psql("postgres", "CREATE DATABASE matched")
+    psql("matched", "CREATE TABLE people AS SELECT 7 AS k; CREATE TABLE others ()")
+    text = dump("matched", "-t", "p*")
+    expect(("COPY public.people (k) FROM stdin;\n7\n" in text, "public.others (" in text), (True, False))
+    psql("postgres", "DROP DATABASE matched")
+
+
 def test_a_parallel_dump_recreates_its_database():
     """pg_dump -j shares a snapshot; pg_restore -C -j creates the database."""
     text = dump("original")

@@ -432,6 +432,8 @@ static Status describe_view(Describe *call)
     Str query;
 
     TRY(find_named(call, 0, &object));
+    if (object == NULL)
+        call->found = describe_system_view((Oid)arg_number(call, 0), &call->out);
     if (object && object->kind == OBJECT_TABLE && ((const Table *)object)->definition)
         object = &((const Table *)object)->definition->object;
     if (object == NULL || object->kind != OBJECT_VIEW)

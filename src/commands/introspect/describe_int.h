@@ -11,6 +11,8 @@
 /* NULL if there is none. */
 const Object *describe_find_relation(const BindEnv *env, const AstName *name);
 const SystemView *describe_find_system_view(const AstName *name);
+/* Appends a query for pg_get_viewdef; false if the oid is no system view, or is a catalog table. */
+bool describe_system_view(Oid oid, StrBuf *out);
 
 /* Resolves a name or an oid. An unknown name is 42704; an unknown oid gives 0. */
 Status describe_find_tablespace(Ctx *ctx, const Datum *arg, Oid *out);

@@ -71,6 +71,17 @@ const SystemView *describe_find_system_view(const AstName *name)
     return view;
 }
 
+/* Most of them are written in C, so the query only names the view. pg_dump refuses an empty one. */
+bool describe_system_view(Oid oid, StrBuf *out)
+{
+    const SystemView *view = system_view_by_oid(oid);
+
+    if (view == NULL || system_view_is_table(view))
+        return false;
+    strbuf_printf(out, " SELECT *\n   FROM %s.%s;", view->schema, view->name);
+    return true;
+}
+
 static Status table_is_visible(Measure *m)
 {
     const Object *object = catalog_by_oid(m->catalog, arg_oid(m, 0));
