@@ -34,6 +34,16 @@ def test_many_columns(program):
         "SELECT count(*), sum(c499) FROM t", [str(rows), str(rows * (rows + 1) // 2)])
 
 
+def test_the_sample_of_many_columns_fits_the_pool(program):
+    with Server(program, "--memory-limit", f"{LIMIT_MB}MB", "--threads", "2") as server, Client(server) as c:
+        c.rows(f"CREATE TABLE t (k int PRIMARY KEY, {', '.join(f'c{i} int' for i in range(150))})")
+        for first in range(0, 24000, 2000):
+            c.rows(f"INSERT INTO t SELECT g{', g' * 150} FROM generate_series({first}, {first + 1999}) g")
+        c.rows("ANALYZE t")
+        expect(not pathlib.Path(server.directory, "data", "tmp").exists(), "memory was paged to a file")
+        expect(c.rows("SELECT count(*) FROM pg_stats WHERE tablename = 't' AND n_distinct = -1") == [["151"]], "wrong statistics")
+
+
 def test_long_keys_in_the_row_store(program):
     expect_within_limit(
         program,

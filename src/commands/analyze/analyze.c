@@ -19,10 +19,13 @@
 /* Tables up to this many rows are read whole. */
 #define FULL_SCAN_ROWS  10000000
 #define PIECES_MAX      256
-/* The sample: fewer rows of very wide tables. */
+/* The sample: fewer rows of very wide tables, and under a small memory limit. */
 #define SAMPLE_ROWS_MAX 30000
 #define SAMPLE_ROWS_MIN 1000
 #define SAMPLE_VALUES   3000000
+/* It may take this part of the pool, if its strings have about so many bytes. */
+#define POOL_SHARE      4
+#define STRING_BYTES    64
 /* What the statistics keep of it. */
 #define KEPT_ROWS_MAX   500
 #define KEPT_BYTES_MAX  65536
@@ -147,6 +150,18 @@ done:
     return st;
 }
 
+static uint32_t sample_rows_max(const Ddl *d, const Table *table)
+{
+    size_t rows = MIN(SAMPLE_ROWS_MAX, SAMPLE_VALUES / MAX(table->columns_count, 1));
+    size_t room = storage_pool(d->env->storage)->bytes_max / POOL_SHARE;
+    size_t row_bytes = 1;
+
+    for (uint32_t i = 0; i < table->columns_count; i++)
+        row_bytes +=
+            sizeof(Datum) + (type_phys(table->columns[i].type) == PHYS_STRING ? STRING_BYTES : 0);
+    return (uint32_t)MAX(SAMPLE_ROWS_MIN, MIN(rows, room / row_bytes));
+}
+
 /* `rows`: about so many will be scanned. */
 static void sampler_init(Sampler *sampler, Ddl *d, const Table *table, double rows)
 {
@@ -157,7 +172,7 @@ static void sampler_init(Sampler *sampler, Ddl *d, const Table *table, double ro
                          .snapshot = ddl_fresh_snapshot(d),
                          .scope = scope_open(d->scope, "sample"),
                          .random = table->object.oid};
-    sampler->kept_max = MAX(SAMPLE_ROWS_MIN, MIN(SAMPLE_ROWS_MAX, SAMPLE_VALUES / MAX(count, 1)));
+    sampler->kept_max = sample_rows_max(d, table);
     sampler->columns = scope_new_array(sampler->scope, ColumnSample, count + 1);
     sampler->positions = scope_new_array(sampler->scope, uint32_t, count + 1);
     sampler->hashes = scope_new_array(sampler->scope, uint64_t, BATCH_ROWS_MAX);

@@ -101,6 +101,7 @@ typedef struct Run {
 } Run;
 
 typedef struct Runs {
+    Scope *scratch; /* for these arrays, and what is derived from them for one column */
     uint32_t values_count;
     Sampled *values; /* sorted, without NULLs and long values */
     uint32_t runs_count;
@@ -122,10 +123,11 @@ static bool is_long(const Datum *value)
     return datum_payload(value) && value->string.len > VALUE_BYTES_MAX;
 }
 
-static void find_runs(const ColumnSample *sample, Scope *scope, uint32_t kept, Runs *out)
+static void find_runs(const ColumnSample *sample, Scope *scratch, uint32_t kept, Runs *out)
 {
-    *out = (Runs){.values = scope_new_array(scope, Sampled, kept + 1),
-                  .runs = scope_new_array(scope, Run, kept + 1)};
+    *out = (Runs){.scratch = scratch,
+                  .values = scope_new_array(scratch, Sampled, kept + 1),
+                  .runs = scope_new_array(scratch, Run, kept + 1)};
     for (uint32_t i = 0; i < kept; i++) {
         if (!sample->values[i].is_null && !is_long(&sample->values[i]))
             out->values[out->values_count++] = (Sampled){&sample->values[i], i};
@@ -188,7 +190,7 @@ static int by_count(const void *a, const void *b)
 static void find_common(const Runs *runs, Scope *scope, const SampleTotals *totals, double distinct,
                         ColumnStatistics *out, bool *common)
 {
-    Run *sorted = scope_new_array(scope, Run, runs->runs_count + 1);
+    Run *sorted = scope_new_array(runs->scratch, Run, runs->runs_count + 1);
     bool all = runs->runs_count <= COMMON_MAX && distinct <= runs->runs_count * 1.1;
     double average = distinct > 0 ? runs->values_count / distinct : 0;
     double threshold = all ? 0 : MAX(2, average * 1.25);
@@ -209,7 +211,7 @@ static void find_common(const Runs *runs, Scope *scope, const SampleTotals *tota
 
 static void find_bounds(const Runs *runs, Scope *scope, const bool *common, ColumnStatistics *out)
 {
-    const Datum **rest = scope_new_array(scope, const Datum *, runs->values_count + 1);
+    const Datum **rest = scope_new_array(runs->scratch, const Datum *, runs->values_count + 1);
     uint32_t count = 0;
     uint32_t distinct = 0;
 
@@ -230,12 +232,12 @@ static void find_bounds(const Runs *runs, Scope *scope, const bool *common, Colu
 }
 
 /* Of rank by value and rank by place, both 0 … n-1. */
-static double find_correlation(const Runs *runs, Scope *scope, uint32_t kept)
+static double find_correlation(const Runs *runs, uint32_t kept)
 {
     double n = runs->values_count;
     double product = 0;
     uint32_t rank = 0;
-    uint32_t *ranks = scope_new_array(scope, uint32_t, kept + 1);
+    uint32_t *ranks = scope_new_array(runs->scratch, uint32_t, kept + 1);
 
     if (runs->values_count < 2 || runs->runs_count < 2)
         return runs->runs_count == 1 ? 1 : 0;
@@ -284,13 +286,15 @@ void column_sample_finish(const ColumnSample *sample, Scope *scope, const Sample
         keep_sample(sample, scope, totals, &out->sample);
     out->null_fraction = sample->rows_seen ? (double)sample->nulls_seen / sample->rows_seen : 0;
     out->width = seen ? sample->bytes_seen / (double)seen : 0;
-    find_runs(sample, scope, totals->kept, &runs);
+    find_runs(sample, scope_open(scope, "sorted sample"), totals->kept, &runs);
     out->distinct =
         estimate_distinct(sample, totals, &runs, totals->rows * (1 - out->null_fraction));
-    if (runs.values_count == 0)
-        return;
-    bool *common = scope_new_array(scope, bool, runs.values_count);
-    find_common(&runs, scope, totals, out->distinct, out, common);
-    find_bounds(&runs, scope, common, out);
-    out->correlation = find_correlation(&runs, scope, totals->kept);
+    if (runs.values_count) {
+        bool *common = scope_new_array(runs.scratch, bool, runs.values_count);
+
+        find_common(&runs, scope, totals, out->distinct, out, common);
+        find_bounds(&runs, scope, common, out);
+        out->correlation = find_correlation(&runs, totals->kept);
+    }
+    scope_close(runs.scratch);
 }
