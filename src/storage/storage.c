@@ -234,6 +234,7 @@ static Status open_wos(Ctx *ctx, Storage *storage)
         .files = storage->files,
         .dir = dir,
         .cache_bytes = storage_store_room(storage),
+        .load_bytes = storage->generation_bytes_max,
         .read_only = storage->options.read_only,
         .horizon = collector_horizon,
         .horizon_arg = storage,

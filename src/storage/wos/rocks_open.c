@@ -232,6 +232,16 @@ static rocksdb_block_based_table_options_t *table_options(Wos *wos)
     return table;
 }
 
+/* A compaction of level 0 rewrites the whole next level, so it waits for more files if they are
+   small. Each of them costs a look-up a little, and twice as many would delay commits. */
+static int level0_files_due(const Wos *wos)
+{
+    enum { FILES_MIN = 4, FILES_MAX = 10 };
+    size_t bytes = wos->options.load_bytes ? wos->options.load_bytes : ROCKS_FILE_BYTES;
+
+    return (int)MIN(MAX(ROCKS_FILE_BYTES / bytes, (size_t)FILES_MIN), (size_t)FILES_MAX);
+}
+
 /* Options of files with row versions; `writer`: for the files that we write ourselves. */
 static rocksdb_options_t *rows_options(Wos *wos, bool writer)
 {
@@ -254,6 +264,7 @@ static rocksdb_options_t *rows_options(Wos *wos, bool writer)
     rocksdb_options_set_num_levels(options, LEVELS);
     rocksdb_options_set_compression_per_level(options, levels, LEVELS);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
+    rocksdb_options_set_level0_file_num_compaction_trigger(options, level0_files_due(wos));
     rocksdb_options_set_write_buffer_size(options, 1 << 20);
     rocksdb_options_set_target_file_size_base(options, ROCKS_FILE_BYTES);
     rocksdb_options_set_max_bytes_for_level_base(options, (uint64_t)4 * ROCKS_FILE_BYTES);

@@ -17,7 +17,8 @@ typedef struct WosOptions {
     Files *files;
     const char *dir; /* created if missing */
     size_t cache_bytes;
-    bool read_only; /* nothing may be written, the files stay as they are */
+    size_t load_bytes; /* the usual size of what a loader ingests; 0: unknown */
+    bool read_only;    /* nothing may be written, the files stay as they are */
     /* Versions superseded at or below this may be dropped by compactions; NULL: nothing goes. */
     Timestamp (*horizon)(void *arg);
     void *horizon_arg;
