@@ -225,6 +225,8 @@ void storage_freeze_locked(Storage *storage);
 
 /* --- storage_flush.c ----------------------------------------------------------------------- */
 void storage_flusher_main(void *arg);
+/* For a move, on the flusher's thread: one flush, if commits are being delayed for it. */
+void storage_flush_if_urgent(Storage *storage);
 /* Waits until every frozen layer is flushed. */
 Status storage_await_flushed(Ctx *ctx, Storage *storage);
 /* Writes down that the log is not needed before `position`, and trims it. */

@@ -173,7 +173,8 @@ static Status write_flush(Ctx *ctx, Storage *storage, Flush *flush)
         generation_freeze(flush->generations[i]);
     if (!storage->wos)
         goto done;
-    storage_move_before_flush(storage, flush->generations, flush->count, flush->last_ts);
+    if (!atomic_load(&storage->mover.moving))
+        storage_move_before_flush(storage, flush->generations, flush->count, flush->last_ts);
     spec.horizon = storage_horizon(storage);
     spec.manifest = storage_manifest(storage);
     flush->garbage.scope = scope_open(NULL, "garbage");
@@ -256,6 +257,20 @@ static void flush_now(Storage *storage, Flush *flush)
     ctx_free(&ctx);
     weigh_debt(storage);
     evict(storage);
+}
+
+void storage_flush_if_urgent(Storage *storage)
+{
+    Flush flush = {0};
+
+    if (atomic_load(&storage->unflushed_bytes) < storage->unflushed_bytes_max / 2)
+        return;
+    mutex_lock(&storage->structure_mutex);
+    if (!storage->stopping && storage->retry_at_ns == 0)
+        choose_locked(storage, &flush);
+    mutex_unlock(&storage->structure_mutex);
+    if (flush.count)
+        flush_now(storage, &flush);
 }
 
 static void record_drops(Storage *storage)

@@ -10,7 +10,7 @@
 // unknown futures that is never much worse than the better one (the ski rental problem), and a
 // table that is written all the time and scanned now and then is left alone. The rows that a
 // statement wrote before it became a bulk load follow at once: each look at a row of the files
-// would search among them first.
+// would search among them first. A long move takes turns with the flushes that writers wait for.
 #include "storage/storage_core.h"
 
 #include "base/array.h"
@@ -38,6 +38,9 @@
 #define REST_NS_MIN      INT64_C(250000000)
 #define LOOK_NS_MIN      INT64_C(250000000)
 #define LOOK_NS_MAX      INT64_C(16000000000)
+/* A move precedes a flush if it spares that at least one in so many of the versions that it is for.
+ */
+#define SPARED_SHARE     8
 /* Row groups a file. */
 #define FILE_GROUPS      16
 /* A file with less than one in so many of a file's rows is written again together with the new rows
@@ -70,6 +73,7 @@ typedef struct Move {
     uint32_t first_segment;
     uint64_t rows_max, rewritten_rows;
     bool is_eager;
+    bool lets_flush;
     uint32_t
         next_segment; /* of the new table, where the next move goes on; 0: this one was the last */
 } Move;
@@ -117,12 +121,20 @@ static Status look_for_news(Ctx *ctx, const Move *move, uint32_t segment, uint64
 
 /* --- writing -------------------------------------------------------------------------------- */
 
+/* The move holds the horizon, so a flush keeps every version that the new files lack. */
+static void let_flush(const Move *move)
+{
+    if (move->lets_flush)
+        storage_flush_if_urgent(move->storage);
+}
+
 static Status write_batch(Ctx *ctx, Move *move, RosWriter *writer, const Batch *batch)
 {
     Status st = OK;
 
     TRY(ros_writer_add(ctx, writer, batch));
     atomic_fetch_add(&move->storage->mover.moved_rows, batch->rows_count);
+    let_flush(move);
     if (atomic_load(&move->storage->halted))
         FAIL(ctx, E_ADMIN_SHUTDOWN, "the database is being closed");
 done:
@@ -268,6 +280,7 @@ static Status write_pending(Ctx *ctx, Move *move)
             row_file_build_now(files[i]);
         else if (column_cache_room(spec.store->cache) >= PRELOAD_ROOM_MIN)
             TRY(preload(ctx, files[i]));
+        let_flush(move);
     }
     move->has_pending = false;
     move->changed = true;
@@ -452,6 +465,7 @@ static bool is_movable(Storage *storage, const StorageTable *table, const RosTab
 typedef struct MoveOrder {
     RelationId relation;
     MoveKind kind;
+    bool precedes_flush;         /* which has chosen its layers already */
     uint64_t unflushed_versions; /* that need not be flushed if they are moved now */
     MoveRest rest;
 } MoveOrder;
@@ -474,7 +488,8 @@ static Status move_table(Ctx *ctx, Storage *storage, MoveOrder *order)
                  .scope = scope,
                  .kind = order->kind,
                  .first_segment = order->rest.segment,
-                 .is_eager = order->rest.is_eager || storage->mover.eager == relation};
+                 .is_eager = order->rest.is_eager || storage->mover.eager == relation,
+                 .lets_flush = !order->precedes_flush && order->kind != MOVE_ERASING};
 
     if (!storage->options.describe ||
         !storage->options.describe(storage->options.describe_arg, scope, relation, &move.table))
@@ -578,6 +593,7 @@ static Status move_and_forget(Ctx *ctx, Storage *storage, MoveOrder order)
     Mover *mover = &storage->mover;
     Unmoved *unmoved = find_unmoved(mover, order.relation);
     uint64_t moves = atomic_load(&mover->moves_count);
+    uint64_t versions = unmoved ? unmoved->versions : 0;
 
     if (unmoved && order.kind == MOVE_DUE)
         order.rest = unmoved->rest;
@@ -586,21 +602,23 @@ static Status move_and_forget(Ctx *ctx, Storage *storage, MoveOrder order)
     has_moved |= atomic_load(&mover->moves_count) > moves;
     if (order.rest.segment) {
         find_or_add_unmoved(mover, order.relation)->rest = order.rest;
-    } else if (unmoved) {
+    } else if ((unmoved = find_unmoved(mover, order.relation))) {
         if (has_moved)
             ask_for_purge(storage, order.relation);
-        *unmoved = mover->unmoved[--mover->unmoved_count];
+        unmoved->versions -= versions; /* the others were flushed meanwhile */
+        unmoved->rest = (MoveRest){0};
+        if (unmoved->versions == 0)
+            *unmoved = mover->unmoved[--mover->unmoved_count];
     }
     return st;
 }
 
-static void try_move(Storage *storage, RelationId relation, uint64_t unflushed_versions)
+static void try_move(Storage *storage, MoveOrder order)
 {
-    MoveOrder order = {.relation = relation, .unflushed_versions = unflushed_versions};
     int64_t started_ns = clock_mono_ns();
     Ctx ctx;
 
-    storage->mover.owes_move &= relation != storage->mover.eager;
+    storage->mover.owes_move &= order.relation != storage->mover.eager;
     ctx_init(&ctx);
     if (move_and_forget(&ctx, storage, order) != OK)
         error_clear(&ctx); /* the rows stay where they are, which is as right */
@@ -707,12 +725,16 @@ void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generat
             uint64_t unflushed = generation_relation_rows(generations[i], ids[j]);
             uint64_t versions = unflushed + (unmoved ? unmoved->versions : 0);
 
-            uint64_t enough = storage->mover.eager == ids[j] ? (uint64_t)EAGER_ROWS_MIN
-                                                             : due_versions(storage, ids[j]);
+            bool is_eager = storage->mover.eager == ids[j];
+            bool is_due = is_eager ? versions >= EAGER_ROWS_MIN
+                                   : versions >= due_versions(storage, ids[j]) &&
+                                         unflushed * count >= versions / SPARED_SHARE;
 
-            if (ids[j] >= RELATION_ID_USER_MIN && versions >= enough &&
-                (await_horizon(storage, last_ts, deadline) || storage->mover.eager == ids[j]))
-                try_move(storage, ids[j], unflushed * count);
+            if (ids[j] >= RELATION_ID_USER_MIN && is_due &&
+                (await_horizon(storage, last_ts, deadline) || is_eager))
+                try_move(storage, (MoveOrder){.relation = ids[j],
+                                              .precedes_flush = true,
+                                              .unflushed_versions = unflushed * count});
         }
     }
     scope_close(scope);
@@ -848,7 +870,7 @@ bool storage_move_due(Storage *storage)
     Mover *mover = &storage->mover;
 
     if (mover->owes_move) {
-        try_move(storage, mover->eager, 0);
+        try_move(storage, (MoveOrder){.relation = mover->eager});
         return true;
     }
     if (answer_request(storage))
@@ -858,12 +880,12 @@ bool storage_move_due(Storage *storage)
 
         if (unmoved->rest.segment || (unmoved->versions >= unmoved->due_versions &&
                                       storage_horizon(storage) >= unmoved->last_ts)) {
-            try_move(storage, unmoved->relation, 0);
+            try_move(storage, (MoveOrder){.relation = unmoved->relation});
             return true;
         }
     }
     RelationId scattered = storage->options.describe ? scattered_table(storage) : 0;
     if (scattered)
-        try_move(storage, scattered, 0);
+        try_move(storage, (MoveOrder){.relation = scattered});
     return scattered != 0;
 }

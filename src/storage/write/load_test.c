@@ -136,6 +136,66 @@ static void many_small_loads_become_few_files(void **state)
     storage_close(storage);
 }
 
+typedef struct Writer {
+    Storage *_Atomic storage; /* set: it writes when the next move begins */
+    uint64_t rows;
+    _Atomic bool is_flushed_in_move;
+} Writer;
+
+static Writer writer;
+static _Thread_local Storage *moved_by_this_thread;
+static char long_row[2000];
+
+/* A move begins with this call, so the flusher can do nothing about these rows before it. */
+static bool describe_after_writing(void *arg, Scope *scope, RelationId id, StorageTable *out)
+{
+    Storage *storage = id == RELATION ? atomic_exchange(&writer.storage, NULL) : NULL;
+
+    while (storage && storage->unflushed_bytes < storage->unflushed_bytes_max / 2) {
+        commit_row(storage, OTHER, writer.rows++, long_row);
+        moved_by_this_thread = storage;
+    }
+    return describe(arg, scope, id, out);
+}
+
+/* A flush asks for the horizon; a move does so only before it begins. */
+static Timestamp note_flush(void *arg)
+{
+    if (moved_by_this_thread && moved_by_this_thread->mover.moving)
+        writer.is_flushed_in_move = true;
+    return read_horizon(arg);
+}
+
+static void a_move_takes_turns_with_urgent_flushes(void **state)
+{
+    StorageOptions options = small_options();
+
+    (void)state;
+    memset(long_row, 'x', sizeof long_row - 1);
+    options.describe = describe_after_writing;
+    options.horizon = note_flush;
+    options.group_rows = GROUP_ROWS;
+    Storage *storage = open_with(&options);
+    for (uint64_t i = 0; i < 2; i++) {
+        WriteSet *set = writeset_new();
+        TableLoad *load = begin_load(storage, set);
+        assert_true(load_rows(load, 1000 * i, 10, 1));
+        check(table_load_finish(&ctx, load));
+        commit(storage, set);
+    }
+    writer.storage = storage;
+    check(storage_settle(&ctx, storage, RELATION));
+    assert_true(writer.is_flushed_in_move);
+    commit_row_durably(storage, OTHER, writer.rows, long_row);
+    storage_close(storage);
+
+    storage = open_for_loads();
+    assert_int_equal(storage_relation_columnar_rows(storage, RELATION), 20);
+    for (uint64_t i = 0; i <= writer.rows; i++)
+        expect_row(storage, OTHER, i, long_row);
+    storage_close(storage);
+}
+
 typedef enum SlotTime { SLOT_NEVER, SLOT_BEFORE_LOAD, SLOT_BEFORE_COMMIT } SlotTime;
 
 /* How often a temporary load of `files` files syncs, from its start until its commit may begin. */
@@ -200,6 +260,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(keys_fit_where_the_table_has_room, set_up, tear_down),
         cmocka_unit_test_setup_teardown(temporary_files_are_synced_only_for_readers_of_the_log,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_move_takes_turns_with_urgent_flushes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(many_small_loads_become_few_files, set_up, tear_down),
     };
 
