@@ -147,6 +147,7 @@ def test_current_of_never_takes_another_row(server):
     with connect(server) as client, connect(server) as other:
         for options in "", "WITH (shard_key = 'id', shards = 2)":
             client.rows(f"CREATE TABLE seat (id int PRIMARY KEY, guest text) {options}; INSERT INTO seat SELECT generate_series(1, 5000)")
+            client.rows("ANALYZE seat")  # the planner then tries the cursor's key on a sample
             for writer, change, error in ((other, "UPDATE seat SET guest = 'next' WHERE id = 1", None),
                                           (other, "UPDATE seat SET id = -id; INSERT INTO seat VALUES (5000)", "40001"),
                                           (client, "UPDATE seat SET id = id - 100000; INSERT INTO seat VALUES (5000)", "40001")):

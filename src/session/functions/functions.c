@@ -40,15 +40,16 @@ static Status check_same_row(Session *session, FuncCall *call, const Table *tabl
                              Str fetched, Followed known)
 {
     Status st = OK;
+    const Snapshot *snapshot = txn_statement_snapshot(session->txn); /* NULL for an estimate */
     uint32_t own = (uint32_t)txn_writer_id(session->txn), stamp = 0;
     bool found = false;
     Batch row;
 
-    if (table && table_has_stamps(table)) {
+    if (snapshot && table && table_has_stamps(table)) {
         RowCodec *codec = row_codec_new(call->scope, &table->relation, &table->columns_count, 1);
 
-        TRY(table_get_many(call->ctx, call->scope, txn_statement_snapshot(session->txn),
-                           &table->relation, codec, &key, 1, &found, &row));
+        TRY(table_get_many(call->ctx, call->scope, snapshot, &table->relation, codec, &key, 1,
+                           &found, &row));
     }
     if (found)
         stamp = (uint32_t)vector_at(&row.columns[0], int32_t, 0);
