@@ -46,7 +46,7 @@ class Disk:
 
 def test_writes_that_spill_report_the_disk(program):
     with Disk() as disk, Server(program, "--memory-limit=32MB", directory=disk.root) as server, Client(server) as client:
-        client.rows("create table t (id int primary key, body text)")
+        client.rows("create table t (id int primary key, body text) with (tier = rows)")  # column files would fit
         disk.fill(left=1 << 20)
         error = error_of(client.run("insert into t select g, repeat('x', 500) from generate_series(1, 200000) g"))
         expect(error == "53100", error)
