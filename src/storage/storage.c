@@ -176,7 +176,7 @@ static Status mark_format(Ctx *ctx, Storage *storage, uint32_t version)
 
 /* A directory of a newer format is left alone, a new one is marked. Format 1 had no tier 5, format
    2 no loads, format 3 no logged drops, format 4 no stamps in rows: a program from then must not
-   open them again. Format 5 has no index files and no pending deletions; see format.h. */
+   open them again. Format 5 has no index files, pending deletions or packed rows; see format.h. */
 static Status check_format(Ctx *ctx, Scope *scope, Storage *storage)
 {
     Status st = OK;

@@ -3,6 +3,8 @@
 // The model: every version of every key, and the rows that its values stand for.
 #include "model.h"
 
+#include "base/hash.h"
+
 Ctx ctx;
 char dir[300];
 Model model;
@@ -82,6 +84,8 @@ void datums_of(uint32_t value, char *body, Datum *out)
     const char *word = words[value % ARRAY_COUNT(words)];
 
     memset(body, (char)value, len);
+    for (size_t i = 8; value % 8 == 0 && i < len / 2; i++) /* tier 3 packs such a row */
+        body[i] = (char)hash_u64(value + i);
     out[0] = (Datum){.type = columns[0].type, .int64 = (int64_t)value * value};
     out[1] = (Datum){.type = columns[1].type, .string = strview_make(body, len)};
     out[2] = (Datum){.type = columns[2].type, .is_null = value % 7 == 0, .int32 = (int)value % 100};
@@ -124,7 +128,10 @@ Status try_open(bool read_only)
     Files *files = model.disk ? sim_disk_files(model.disk) : files_os();
 
     atomic_store(&horizon, 0);
-    return storage_open_on(&ctx, &options, files, &model.storage);
+    Status st = storage_open_on(&ctx, &options, files, &model.storage);
+    if (st == OK) /* a flush that is replayed may meet its versions in the other form */
+        atomic_store(&model.storage->has_current_format, model.next_value % 3 != 1);
+    return st;
 }
 
 /* --- the model ---------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@
 #include "os/clock.h"
 #include "os/paged.h"
 #include "storage/export/retention.h"
+#include "storage/format.h"
 #include "storage/replica/replica.h"
 #include "storage/spot/spot_int.h"
 
@@ -179,6 +180,8 @@ static Status write_flush(Ctx *ctx, Storage *storage, Flush *flush)
     spec.manifest = storage_manifest(storage);
     flush->garbage.scope = scope_open(NULL, "garbage");
     TRY(wos_loader_open(ctx, storage->wos, &flush->loader));
+    if (storage_has_current_format(storage))
+        wos_loader_pack_rows(flush->loader);
     TRY(storage_merge(ctx, storage, &spec));
     note_relation(flush, 0);
     TRY(wos_loader_ingest(ctx, flush->loader));

@@ -11,8 +11,9 @@
 #include "storage/storage_core.h"
 #include "storage/table/table_int.h"
 
-/* One lookup in tier 3 costs as much as scanning so many keys there. */
+/* One lookup in tier 3 costs as much as scanning so many keys there, or bytes of their rows. */
 #define KEYS_PER_LOOKUP  8u
+#define BYTES_PER_LOOKUP 512u
 #define LOOKUPS_MIN      16u
 /* A group with more keys in tier 3 is about to be moved or purged, and gets no filter. */
 #define SCANNED_KEYS_MAX 16384u
@@ -35,6 +36,7 @@ typedef struct Making {
     const StoredKeysQuestion *question;
     uint32_t group;
     uint32_t scanned_count;
+    uint64_t scanned_bytes;
     size_t shared_bytes;
     ARRAY(uint64_t) hashes, heads;
 } Making;
@@ -69,6 +71,7 @@ static Status scan_keys(Ctx *ctx, Scope *scope, Making *self)
     WosCursorSpec spec = {.relation = file->relation,
                           .ts = TIMESTAMP_MAX,
                           .tombstones = true,
+                          .keys_only = true,
                           .has_end = true,
                           .end = is_last ? key_behind(scope, file->last_key)
                                          : file->groups[self->group + 1].first_key};
@@ -79,6 +82,7 @@ static Status scan_keys(Ctx *ctx, Scope *scope, Making *self)
     while (cursor.valid) {
         if (++self->scanned_count > SCANNED_KEYS_MAX)
             FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "a row group has too many changed rows");
+        self->scanned_bytes += cursor.row.len;
         if (cursor.commit_ts > self->question->floor) {
             array_push(scope, &self->hashes, hash_str(cursor.key));
             array_push(scope, &self->heads, ros_key_head(cursor.key, self->shared_bytes));
@@ -143,7 +147,9 @@ static Status count_lookup(Ctx *ctx, const StoredKeysQuestion *question, uint32_
         st = OK;
     }
     if (st == OK) {
-        keys->price = making.scanned_count / KEYS_PER_LOOKUP;
+        uint64_t by_bytes = MIN(making.scanned_bytes / BYTES_PER_LOOKUP, (uint64_t)INT32_MAX);
+
+        keys->price = MAX(making.scanned_count / KEYS_PER_LOOKUP, (uint32_t)by_bytes);
         keys->lookups = 0;
     }
     keys->is_busy = false;

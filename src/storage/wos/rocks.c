@@ -1,119 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The RocksDB adapter: reading, filling, meta, figures. Each call enters the store, so that it is
+// The RocksDB adapter: cursors, filling, meta, figures. Each call enters the store, so that it is
 // not reopened meanwhile; a write that fails has it reopened and is tried once more. Any thread.
 #include "storage/wos/rocks_int.h"
 
 #include "base/array.h"
 #include "base/memory.h"
 #include "os/file.h"
+#include "storage/wos/packed_row.h"
 
 #include <stdlib.h>
 
 enum { SKIPS_BEFORE_SEEK = 8 };
-
-/* --- reading one key ------------------------------------------------------------------------- */
-
-/* The newest version at or below `ts`, in the iterator's memory. */
-static Status find_version(Ctx *ctx, const Wos *wos, rocksdb_iterator_t *iter, StrBuf *seek,
-                           VersionKey *version, bool *found)
-{
-    Status st = OK;
-    char *error = NULL;
-    size_t len;
-
-    *found = false;
-    rocksdb_iter_seek(iter, seek->ptr, seek->len);
-    if (rocksdb_iter_valid(iter)) {
-        const char *bytes = rocksdb_iter_key(iter, &len);
-
-        *found = len == seek->len && memcmp(bytes, seek->ptr, len - VERSION_SUFFIX_BYTES) == 0 &&
-                 version_key_parse(bytes, len, version);
-    } else {
-        rocksdb_iter_get_error(iter, &error);
-        TRY(rocks_check(ctx, wos, error));
-    }
-done:
-    return st;
-}
-
-/* For the versions of one key. Without an upper bound, a seek that misses goes through the range
-   deletions of all later relations. */
-typedef struct KeyIterator {
-    StrBuf end;
-    rocksdb_readoptions_t *options;
-    rocksdb_iterator_t *iter;
-} KeyIterator;
-
-static rocksdb_iterator_t *key_iterator_open(const Wos *wos, RelationId relation, KeyIterator *out)
-{
-    *out = (KeyIterator){.options = rocksdb_readoptions_create()};
-    version_key_make(&out->end, relation + 1, STR(""), TIMESTAMP_MAX, 0);
-    rocksdb_readoptions_set_prefix_same_as_start(out->options, 1);
-    rocksdb_readoptions_set_iterate_upper_bound(out->options, out->end.ptr, out->end.len);
-    out->iter = rocksdb_create_iterator_cf(wos->db, out->options, wos->families[FAMILY_ROWS]);
-    return out->iter;
-}
-
-static void key_iterator_close(KeyIterator *self)
-{
-    rocksdb_iter_destroy(self->iter);
-    rocksdb_readoptions_destroy(self->options);
-    strbuf_free(&self->end);
-}
-
-Status wos_get(Ctx *ctx, Scope *scope, Wos *wos, RelationId relation, Str key, Timestamp ts,
-               WosVersion *version, bool *found)
-{
-    StrBuf seek;
-    VersionKey parsed;
-    size_t len;
-    Status st = rocks_enter(ctx, wos);
-
-    if (st != OK)
-        return st;
-    KeyIterator own;
-    rocksdb_iterator_t *iter = key_iterator_open(wos, relation, &own);
-    strbuf_init(&seek);
-    version_key_make(&seek, relation, key, ts, 0);
-    TRY(find_version(ctx, wos, iter, &seek, &parsed, found));
-    if (*found) {
-        const char *value = rocksdb_iter_value(iter, &len);
-        void *copy;
-
-        TRY(scope_alloc_data(ctx, scope, len ? len : 1, &copy));
-        if (len)
-            memcpy(copy, value, len);
-        *version = (WosVersion){parsed.ts, str_make(copy, len), parsed.tombstone};
-    }
-done:
-    strbuf_free(&seek);
-    key_iterator_close(&own);
-    rocks_leave(wos);
-    return st;
-}
-
-Status wos_newest(Ctx *ctx, Wos *wos, RelationId relation, Str key, Timestamp *newest, bool *live)
-{
-    StrBuf seek;
-    VersionKey parsed;
-    bool found;
-    Status st = rocks_enter(ctx, wos);
-
-    if (st != OK)
-        return st;
-    KeyIterator own;
-    rocksdb_iterator_t *iter = key_iterator_open(wos, relation, &own);
-    strbuf_init(&seek);
-    version_key_make(&seek, relation, key, TIMESTAMP_MAX, 0);
-    st = find_version(ctx, wos, iter, &seek, &parsed, &found);
-    *newest = st == OK && found ? parsed.ts : 0;
-    *live = st == OK && found && !parsed.tombstone;
-    strbuf_free(&seek);
-    key_iterator_close(&own);
-    rocks_leave(wos);
-    return st;
-}
 
 /* --- cursors --------------------------------------------------------------------------------- */
 
@@ -127,6 +25,7 @@ struct WosCursorState {
     StrBuf seek;
     StrBuf key; /* the current entry's key; descending: its row too */
     StrBuf row;
+    StrBuf unpacked;
 };
 
 Status wos_cursor_open(Ctx *ctx, Wos *wos, const WosCursorSpec *spec, WosCursor *out)
@@ -163,6 +62,7 @@ void wos_cursor_close(WosCursor *cursor)
     strbuf_free(&state->seek);
     strbuf_free(&state->key);
     strbuf_free(&state->row);
+    strbuf_free(&state->unpacked);
     mem_free(state);
     *cursor = (WosCursor){0};
 }
@@ -225,6 +125,24 @@ static bool is_past_end(const struct WosCursorState *state, Str key)
     return state->spec.has_end && (str_compare(key, state->spec.end) < 0) == state->spec.descending;
 }
 
+/* Makes it the current entry. Its key is state->key. */
+static Status give(Ctx *ctx, WosCursor *cursor, const VersionKey *version, Str row)
+{
+    struct WosCursorState *state = cursor->state;
+    Status st = OK;
+
+    if (state->spec.keys_only)
+        row.ptr = NULL;
+    else
+        st = packed_row_open(ctx, version, &state->unpacked, &row);
+    cursor->valid = st == OK;
+    cursor->tombstone = version->tombstone;
+    cursor->key = strbuf_str(&state->key);
+    cursor->row = row;
+    cursor->commit_ts = version->ts;
+    return st;
+}
+
 /* The iterator stands on the newest version of a key: to the first key with a row at `ts`. */
 static Status settle_ascending(Ctx *ctx, WosCursor *cursor)
 {
@@ -247,12 +165,7 @@ static Status settle_ascending(Ctx *ctx, WosCursor *cursor)
         if (is_wanted(state, &version)) {
             const char *row = rocksdb_iter_value(state->iter, &len);
 
-            cursor->tombstone = version.tombstone;
-            cursor->key = strbuf_str(&state->key);
-            cursor->row = str_make(row, len);
-            cursor->commit_ts = version.ts;
-            cursor->valid = true;
-            return OK;
+            return give(ctx, cursor, &version, str_make(row, len));
         }
         skip_key(state);
     }
@@ -268,6 +181,7 @@ static Status settle_descending(Ctx *ctx, WosCursor *cursor)
     size_t len;
 
     while (current(state, &version) && !is_past_end(state, version.key)) {
+        VersionKey newest = {0};
         bool found = false;
 
         keep_key(state, version.key);
@@ -276,19 +190,14 @@ static Status settle_descending(Ctx *ctx, WosCursor *cursor)
                 const char *row = rocksdb_iter_value(state->iter, &len);
 
                 found = is_wanted(state, &version);
-                cursor->tombstone = version.tombstone;
-                cursor->commit_ts = version.ts;
+                newest = version;
                 strbuf_clear(&state->row);
                 strbuf_append(&state->row, row, len);
             }
             rocksdb_iter_prev(state->iter);
         } while (current(state, &version) && str_equal(version.key, strbuf_str(&state->key)));
-        if (found) {
-            cursor->key = strbuf_str(&state->key);
-            cursor->row = strbuf_str(&state->row);
-            cursor->valid = true;
-            return OK;
-        }
+        if (found)
+            return give(ctx, cursor, &newest, strbuf_str(&state->row));
     }
     return at_end(ctx, cursor);
 }
@@ -330,6 +239,8 @@ struct WosLoader {
     ARRAY(char *) paths;
     uint64_t file_bytes;
     bool ingested;
+    bool packs_rows;
+    StrBuf packed;
     StrBuf key;
     StrBuf last; /* relation and key last put: versions of one key stay in one file */
 };
@@ -345,8 +256,14 @@ Status wos_loader_open(Ctx *ctx, Wos *wos, WosLoader **out)
     loader->env_options = rocksdb_envoptions_create();
     strbuf_init_in(&loader->key, scope);
     strbuf_init_in(&loader->last, scope);
+    strbuf_init_in(&loader->packed, scope);
     *out = loader;
     return OK;
+}
+
+void wos_loader_pack_rows(WosLoader *loader)
+{
+    loader->packs_rows = true;
 }
 
 static Status finish_file(Ctx *ctx, WosLoader *loader)
@@ -380,8 +297,11 @@ Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key,
 {
     Status st = OK;
     char *error = NULL;
+    VersionKind kind = tombstone ? VERSION_TOMBSTONE : VERSION_ROW;
 
-    version_key_make(&loader->key, relation, key, ts, !tombstone);
+    if (loader->packs_rows && !tombstone)
+        TRY(packed_row_make(ctx, &loader->packed, &row, &kind));
+    version_key_make(&loader->key, relation, key, ts, (char)kind);
     Str prefix = str_make(loader->key.ptr, loader->key.len - VERSION_SUFFIX_BYTES);
     bool same = str_equal(prefix, strbuf_str(&loader->last));
     if (loader->writer && loader->file_bytes >= ROCKS_FILE_BYTES && !same)
@@ -414,6 +334,7 @@ static Status ingest(Ctx *ctx, WosLoader *loader, char **error)
                                     (const char *const *)loader->paths.data, loader->paths.count,
                                     options, error);
     rocksdb_ingestexternalfileoptions_destroy(options);
+    rocks_drop_iterators(wos);
     rocks_leave(wos);
     return OK;
 }
@@ -456,10 +377,22 @@ void wos_loader_close(WosLoader *loader)
     scope_close(loader->scope);
 }
 
+/* A flush that is repeated after a crash may store a version both packed and plain. */
+static bool repeats_version(StrBuf *last, Str key)
+{
+    key.len--;
+    if (str_equal(key, strbuf_str(last)))
+        return true;
+    strbuf_clear(last);
+    strbuf_append_str(last, key);
+    return false;
+}
+
 Status wos_walk(Ctx *ctx, Wos *wos, WosEach each, void *arg)
 {
     rocksdb_iterator_t *iter;
     char *error = NULL;
+    StrBuf last = {0}, unpacked = {0};
     Status st = rocks_enter(ctx, wos);
 
     if (st != OK)
@@ -470,19 +403,21 @@ Status wos_walk(Ctx *ctx, Wos *wos, WosEach each, void *arg)
     rocksdb_readoptions_set_readahead_size(options, 2 << 20);
     iter = rocksdb_create_iterator_cf(wos->db, options, wos->families[FAMILY_ROWS]);
     for (rocksdb_iter_seek_to_first(iter); rocksdb_iter_valid(iter); rocksdb_iter_next(iter)) {
-        size_t key_len;
-        size_t row_len;
-        const char *key = rocksdb_iter_key(iter, &key_len);
-        const char *row = rocksdb_iter_value(iter, &row_len);
         VersionKey version;
+        Str key, row;
 
-        if (version_key_parse(key, key_len, &version))
-            TRY(each(ctx, arg, version.relation, version.key, version.ts, str_make(row, row_len),
-                     version.tombstone));
+        key.ptr = rocksdb_iter_key(iter, &key.len);
+        row.ptr = rocksdb_iter_value(iter, &row.len);
+        if (!version_key_parse(key.ptr, key.len, &version) || repeats_version(&last, key))
+            continue;
+        TRY(packed_row_open(ctx, &version, &unpacked, &row));
+        TRY(each(ctx, arg, version.relation, version.key, version.ts, row, version.tombstone));
     }
     rocksdb_iter_get_error(iter, &error);
     TRY(rocks_check(ctx, wos, error));
 done:
+    strbuf_free(&last);
+    strbuf_free(&unpacked);
     rocksdb_iter_destroy(iter);
     rocksdb_readoptions_destroy(options);
     rocks_leave(wos);
@@ -529,6 +464,7 @@ static Status write_once(Ctx *ctx, Wos *wos, FillBatch fill, const void *arg, ch
     fill(wos, batch, arg);
     rocksdb_write(wos->db, wos->sync_options, batch, error);
     rocksdb_writebatch_destroy(batch);
+    rocks_drop_iterators(wos);
     rocks_leave(wos);
     return OK;
 }

@@ -11,10 +11,12 @@
 
 #include <rocksdb/c.h>
 
-enum { ROCKS_FILE_BYTES = 64 << 20 };
+enum { ROCKS_FILE_BYTES = 64 << 20, ROCKS_ITERATORS_MAX = 64 };
 
 enum { FAMILY_DEFAULT, FAMILY_ROWS, FAMILY_META, FAMILIES };
 #define ROCKS_ROWS_FAMILY "rows"
+
+typedef struct KeyIterator KeyIterator;
 
 struct Wos {
     char *dir;
@@ -33,6 +35,8 @@ struct Wos {
     _Atomic uint64_t files_made;
     _Atomic uint64_t filters_done; /* orders what compactions read before what wos_close frees */
     _Atomic Timestamp bare_ts;     /* no tombstone at or below it has a version below it */
+    _Atomic uint64_t files_epoch;  /* counts the calls of rocks_drop_iterators */
+    KeyIterator *_Atomic iterators[ROCKS_ITERATORS_MAX]; /* idle ones, for lookups */
 
     Mutex reopening;
     _Atomic uint64_t users; /* calls and cursors that use `db` */
@@ -53,6 +57,9 @@ void rocks_leave(Wos *wos);
    True: it was, and the write is worth another attempt; the text is freed. REQUIRES: not entered.
  */
 bool rocks_reopen(Wos *wos, char **error);
+
+/* Call it with the Wos after the rows or their files have changed, and before `db` is closed. */
+void rocks_drop_iterators(void *arg);
 
 /* Puts what `arg` says into a batch. */
 typedef void (*FillBatch)(const Wos *wos, rocksdb_writebatch_t *batch, const void *arg);

@@ -285,6 +285,7 @@ static void make_options(Wos *wos)
     rocksdb_options_set_write_buffer_size(wos->meta_options, 1 << 20);
     wos->db_options = rocksdb_options_create();
     rocksdb_options_set_env(wos->db_options, wos->env);
+    rocks_call_after_compactions(wos->db_options, rocks_drop_iterators, wos);
     /* Each change writes a new manifest, which counts once it is synced. A power failure can leave
        a hole in an appended record, and RocksDB would then refuse to open. */
     rocksdb_options_set_max_manifest_file_size(wos->db_options, 1);
@@ -417,6 +418,7 @@ static void close_db(Wos *wos)
         return;
     rocksdb_disable_manual_compaction(wos->db);
     rocksdb_cancel_all_background_work(wos->db, 1);
+    rocks_drop_iterators(wos);
     for (int i = 0; i < FAMILIES; i++)
         rocksdb_column_family_handle_destroy(wos->families[i]);
     rocksdb_close(wos->db);

@@ -66,6 +66,7 @@ static void delete_whole_files(Wos *wos, RelationId relation)
                                     range.low.len, range.high.ptr, range.high.len, &error);
     rocksdb_free(error); /* the files then count as garbage */
     rocks_range_free(&range);
+    rocks_drop_iterators(wos);
     rocks_leave(wos);
 }
 

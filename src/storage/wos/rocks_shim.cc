@@ -10,6 +10,7 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/flush_block_policy.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/system_clock.h>
 #include <rocksdb/table.h>
@@ -712,7 +713,28 @@ class BlockPolicyFactory : public rocksdb::FlushBlockPolicyFactory {
     rocksdb::FlushBlockBySizePolicyFactory by_size_;
 };
 
+class CompactionListener : public rocksdb::EventListener {
+  public:
+    CompactionListener(void (*call)(void *arg), void *arg) : call_(call), arg_(arg)
+    {
+    }
+
+    void OnCompactionCompleted(rocksdb::DB *, const rocksdb::CompactionJobInfo &) override
+    {
+        call_(arg_);
+    }
+
+  private:
+    void (*call_)(void *arg);
+    void *arg_;
+};
+
 } // namespace
+
+void rocks_call_after_compactions(rocksdb_options_t *options, void (*call)(void *arg), void *arg)
+{
+    options->rep.listeners.push_back(std::make_shared<CompactionListener>(call, arg));
+}
 
 void rocks_fit_blocks_to_keys(rocksdb_block_based_table_options_t *options)
 {

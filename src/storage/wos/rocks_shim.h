@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What RocksDB's C interface has no words for: files that are ours, and the sizes of blocks. For
-// rocks_open.c alone. Any thread.
+// What RocksDB's C interface has no words for: files that are ours, the sizes of blocks, and
+// events. For rocks_open.c alone. Any thread.
 #ifndef DBASPOT_STORAGE_WOS_ROCKS_SHIM_H
 #define DBASPOT_STORAGE_WOS_ROCKS_SHIM_H
 
@@ -28,6 +28,9 @@ struct rocksdb_env_t *rocks_env_new(Files *files);
 /* Makes blocks larger where keys are long. The index has a whole key for each block, and RocksDB
    holds many copies of it in memory while it writes a file. */
 void rocks_fit_blocks_to_keys(struct rocksdb_block_based_table_options_t *options);
+/* RocksDB's threads call it after each compaction, when the new files have replaced the old. */
+void rocks_call_after_compactions(struct rocksdb_options_t *options, void (*call)(void *arg),
+                                  void *arg);
 /* True if all checksums of the table file hold. Otherwise `error` says why not. */
 bool rocks_verify_table(const struct rocksdb_options_t *options, const char *path, char *error,
                         size_t error_bytes);

@@ -5,7 +5,9 @@
 // survives; errors of the disk refuse writes and nothing else, and only while they last.
 #include "storage/wos/wos.h"
 
+#include "base/hash.h"
 #include "base/memory.h"
+#include "os/clock.h"
 #include "os/file.h"
 #include "os/random.h"
 #include "os/sim_disk.h"
@@ -61,11 +63,13 @@ typedef struct Version {
 } Version;
 
 /* In the order that the loader wants. */
-static void load(Wos *wos, const Version *versions, size_t count)
+static void load_rows(Wos *wos, const Version *versions, size_t count, bool packs)
 {
     WosLoader *loader;
 
     assert_int_equal(wos_loader_open(&ctx, wos, &loader), OK);
+    if (packs)
+        wos_loader_pack_rows(loader);
     for (size_t i = 0; i < count; i++) {
         const Version *v = &versions[i];
 
@@ -75,6 +79,11 @@ static void load(Wos *wos, const Version *versions, size_t count)
     }
     assert_int_equal(wos_loader_ingest(&ctx, loader), OK);
     wos_loader_close(loader);
+}
+
+static void load(Wos *wos, const Version *versions, size_t count)
+{
+    load_rows(wos, versions, count, true);
 }
 
 static void expect(Wos *wos, const char *key, size_t key_len, Timestamp ts, const char *row)
@@ -516,6 +525,113 @@ static void look_ups_do_not_read_a_whole_filter(void **state)
     wos_close(wos);
 }
 
+/* Letters of an alphabet of that size: 1 compresses very well, 255 not at all. */
+static char *random_text(Scope *scope, size_t length, uint32_t alphabet)
+{
+    char *text = scope_alloc(scope, length + 1);
+
+    for (size_t i = 0; i < length; i++)
+        text[i] = (char)(1 + hash_u64(i * length) % alphabet);
+    return text;
+}
+
+static Status expect_version(Ctx *unused, void *arg, RelationId relation, Str key, Timestamp ts,
+                             Str row, bool tombstone)
+{
+    const Version **next = arg;
+
+    (void)unused, (void)relation, (void)key, (void)ts, (void)tombstone;
+    assert_true(str_is(row, (*next)++->row));
+    return OK;
+}
+
+static void expect_all(Wos *wos, const Version *versions, size_t count)
+{
+    const Version *next = versions;
+    WosCursor cursor;
+
+    assert_int_equal(wos_walk(&ctx, wos, expect_version, &next), OK);
+    assert_ptr_equal(next, versions + count);
+    for (int descending = 0; descending < 2; descending++) {
+        WosCursorSpec spec = {.relation = RELATION, .ts = 100, .descending = descending};
+
+        assert_int_equal(wos_cursor_open(&ctx, wos, &spec, &cursor), OK);
+        assert_int_equal(wos_cursor_seek(&ctx, &cursor, STR(""), false), OK);
+        for (size_t i = 0; i < count; i++) {
+            const Version *version = &versions[descending ? count - 1 - i : i];
+
+            assert_true(cursor.valid && str_is(cursor.row, version->row));
+            expect(wos, version->key, version->key_len, 100, version->row);
+            assert_int_equal(wos_cursor_next(&ctx, &cursor), OK);
+        }
+        assert_false(cursor.valid);
+        wos_cursor_close(&cursor);
+    }
+}
+
+static void long_rows_are_read_packed_plain_or_both(void **state)
+{
+    static const size_t lengths[] = {1023, 1024, 3000, 65536, 65537};
+    static const uint32_t alphabets[] = {1, 4, 255};
+    Version versions[ARRAY_COUNT(lengths) * ARRAY_COUNT(alphabets)];
+    Scope *scope = scope_open(NULL, "test");
+    Wos *wos = open_wos();
+    WosStats packed, both;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(versions); i++)
+        versions[i] = (Version){RELATION, scope_printf(scope, "%02zu", i), 2, 10,
+                                random_text(scope, lengths[i / 3], alphabets[i % 3])};
+    load(wos, versions, ARRAY_COUNT(versions));
+    expect_all(wos, versions, ARRAY_COUNT(versions));
+    wos_stats(wos, &packed);
+    load_rows(wos, versions, ARRAY_COUNT(versions), false);
+    expect_all(wos, versions, ARRAY_COUNT(versions));
+    wos_stats(wos, &both);
+    assert_true(packed.raw_bytes + 65536 / 8 < both.raw_bytes - packed.raw_bytes);
+    horizon = 100;
+    wos_compact(wos);
+    expect_all(wos, versions, ARRAY_COUNT(versions));
+    wos_stats(wos, &both);
+    assert_int_equal(both.entries, ARRAY_COUNT(versions));
+    wos_close(wos);
+    scope_close(scope);
+}
+
+static uint32_t table_files_on_disk(void)
+{
+    Scope *scope = scope_open(NULL, "test");
+    uint32_t count, tables = 0;
+    char **names;
+
+    assert_int_equal(files_list(&ctx, scope, files, dir, &names, &count), OK);
+    for (uint32_t i = 0; i < count; i++)
+        tables += strstr(names[i], ".sst") != NULL;
+    scope_close(scope);
+    return tables;
+}
+
+/* WOS-2 */
+static void look_ups_miss_no_change_and_pin_no_file(void **state)
+{
+    Wos *wos = open_wos();
+
+    (void)state;
+    load(wos, &(Version){RELATION, "a", 1, 10, "old"}, 1);
+    expect(wos, "a", 1, 100, "old");
+    load(wos, &(Version){RELATION, "a", 1, 20, "new"}, 1);
+    expect(wos, "a", 1, 100, "new");
+    assert_int_equal(table_files_on_disk(), 2);
+    wos_compact(wos);
+    /* RocksDB removes the old files after it has answered. */
+    for (int64_t end = clock_mono_ns() + INT64_C(30000000000); table_files_on_disk() > 1;)
+        assert_true(clock_mono_ns() < end);
+    expect(wos, "a", 1, 100, "new");
+    assert_int_equal(wos_delete_relations(&ctx, wos, &(WosGarbage){RELATION, 0}, 1), OK);
+    expect(wos, "a", 1, 100, NULL);
+    wos_close(wos);
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -541,12 +657,19 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(versions_are_found_at_every_time),    TEST(compactions_drop_what_may_go),
-        TEST(ingesting_twice_changes_nothing),     TEST(meta_is_durable_and_atomic),
-        TEST(appended_files_are_joined),           TEST(sizes_and_splits_are_in_proportion),
-        TEST(interrupted_loads_are_swept),         TEST(it_goes_on_after_errors_of_the_disk),
-        TEST(look_ups_do_not_read_a_whole_filter), TEST(it_opens_after_a_power_failure),
+        TEST(versions_are_found_at_every_time),
+        TEST(compactions_drop_what_may_go),
+        TEST(ingesting_twice_changes_nothing),
+        TEST(meta_is_durable_and_atomic),
+        TEST(appended_files_are_joined),
+        TEST(sizes_and_splits_are_in_proportion),
+        TEST(interrupted_loads_are_swept),
+        TEST(it_goes_on_after_errors_of_the_disk),
+        TEST(look_ups_do_not_read_a_whole_filter),
+        TEST(it_opens_after_a_power_failure),
         TEST(it_opens_after_a_failed_change),
+        TEST(long_rows_are_read_packed_plain_or_both),
+        TEST(look_ups_miss_no_change_and_pin_no_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -34,7 +34,8 @@ bool version_key_parse(const char *bytes, size_t len, VersionKey *out)
     out->key = str_make(bytes + VERSION_RELATION_BYTES,
                         len - VERSION_RELATION_BYTES - VERSION_SUFFIX_BYTES);
     out->ts = ~__builtin_bswap64(ts);
-    out->tombstone = bytes[len - 1] == 0;
+    out->tombstone = bytes[len - 1] == VERSION_TOMBSTONE;
+    out->is_packed = bytes[len - 1] == VERSION_PACKED_ROW;
     return true;
 }
 

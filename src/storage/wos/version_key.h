@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keys of tier 3: the relation (u32, big-endian), the encoded key as it is, then a suffix of nine
-// bytes: the inverted timestamp (u64, big-endian) and one byte, 0 for a tombstone. The order is
+// bytes: the inverted timestamp (u64, big-endian) and a VersionKind (u8). The order is
 // that of what comes before the suffix, a prefix first, then of the suffix: versions of a key stand
 // together, newest first. The layout and the order are on disk. Any thread.
 #ifndef DBASPOT_STORAGE_WOS_VERSION_KEY_H
@@ -11,11 +11,18 @@
 
 enum { VERSION_RELATION_BYTES = 4, VERSION_SUFFIX_BYTES = 9 };
 
+typedef enum VersionKind {
+    VERSION_TOMBSTONE = 0,
+    VERSION_ROW = 1,
+    VERSION_PACKED_ROW = 2, /* from directory format 6 on; see packed_row.h */
+} VersionKind;
+
 typedef struct VersionKey {
     RelationId relation;
     Str key;
     Timestamp ts;
     bool tombstone;
+    bool is_packed;
 } VersionKey;
 
 /* Replaces what is in `out`. `kind` 0 is a tombstone, and the place to seek from. */

@@ -75,6 +75,7 @@ typedef struct WosCursorSpec {
     Timestamp floor;
     bool descending;
     bool tombstones; /* they are given too */
+    bool keys_only;  /* of a row, only its length as stored is given */
     /* Ascending, it ends before this key; descending, after it. The bytes must outlive it. */
     bool has_end;
     Str end;
@@ -106,6 +107,8 @@ Status wos_split(Ctx *ctx, Scope *scope, Wos *wos, RelationId relation, Str low,
 /* Writes versions in the order relation, key, newest first into new files, then ingests them. */
 typedef struct WosLoader WosLoader;
 Status wos_loader_open(Ctx *ctx, Wos *wos, WosLoader **out);
+/* Lets it write what only directory format 6 has. */
+void wos_loader_pack_rows(WosLoader *loader);
 Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
                       Str row, bool tombstone);
 /* Finishes the files and makes them part of the store, durably, all or none. */
@@ -170,7 +173,7 @@ Status wos_meta_list(Ctx *ctx, Scope *scope, Wos *wos, Str prefix, Str **keys, u
 typedef struct WosStats {
     uint64_t files_bytes; /* live files on disk */
     uint64_t entries;     /* versions and tombstones */
-    uint64_t raw_bytes;   /* of keys and rows before compression */
+    uint64_t raw_bytes;   /* of keys and rows before their blocks are compressed */
     uint64_t level0_files;
     uint64_t compaction_bytes; /* estimated debt */
 } WosStats;
