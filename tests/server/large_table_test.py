@@ -260,6 +260,17 @@ def test_a_move_rewrites_one_file_and_keeps_its_row_file(program):
         expect_one_read_each(client)
 
 
+def test_a_file_of_few_wide_rows_is_not_rewritten_to_join_a_small_one(program):
+    wide = " || ".join(f"md5((i + {n}e6)::text)" for n in range(20))
+    with Server(program) as server, Client(server) as client:
+        client.rows("CREATE TABLE wide (id int PRIMARY KEY, body text) WITH (tier = 'columns', compression = 'none')")
+        client.rows(f"INSERT INTO wide SELECT i, {wide} FROM generate_series(1, 60000) i")
+        largest = "SELECT path FROM dbaspot.files WHERE rows > 20000"
+        before = client.rows(largest)
+        client.rows("VACUUM")
+        expect(before and client.rows(largest) == before, "the large file was written again")
+
+
 def loop_bytes(server):
     """What the threads of the event loops have read, from files and sockets."""
     tasks = [task for task in Path(f"/proc/{server.process.pid}/task").iterdir()

@@ -17,6 +17,8 @@
 #define WIDE_PAGE_ROWS  128
 #define FILE_GROUPS_MAX 64u
 #define FILE_CHUNKS_MAX 16384u
+/* A file of this size counts as full, however few rows it has. */
+#define FULL_FILE_BYTES ((uint64_t)128 << 20)
 
 struct RosWriter {
     RosWriterSpec spec;
@@ -51,8 +53,9 @@ static uint32_t groups_max(const RowSchema *schema)
 uint64_t ros_file_fullness(const RosFile *file, uint32_t file_rows)
 {
     uint64_t by_groups = (uint64_t)file_rows * file->groups_count / groups_max(&file->schema);
+    uint64_t by_bytes = file_rows * MIN(file->bytes, FULL_FILE_BYTES) / FULL_FILE_BYTES;
 
-    return MAX(file->rows_count, by_groups);
+    return MAX(MAX(file->rows_count, by_groups), by_bytes);
 }
 
 static void sync_file(void *arg)
