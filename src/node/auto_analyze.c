@@ -2,10 +2,10 @@
 //
 // Which tables have changed is read from storage: how many rows were written lately, and how the
 // number of rows has moved; nothing is counted while transactions commit. A table is due when a
-// tenth of its rows and 50 more have changed, as PostgreSQL's defaults are; but one that is written
-// all the time takes no more than a hundredth of a thread, unless all of it has changed. The thread
-// has a low priority, reads one table at a time, and rests at least four times as long as it has
-// worked.
+// tenth of its rows and 50 more have changed, as PostgreSQL's defaults are. But one that is written
+// all the time takes no more than a hundredth of a thread, or a twentieth if all of it changes,
+// unless it has doubled. The thread has a low priority, reads one table at a time, and rests at
+// least four times as long as it has worked.
 #include "node/node_int.h"
 
 #include "base/map.h"
@@ -15,11 +15,15 @@
 
 #include <math.h>
 
-#define CHANGED_ROWS  50
-#define CHANGED_SHARE 0.1
-#define REST_FACTOR   4
-#define TABLE_FACTOR  100
-#define LOCK_TIMEOUT  "100ms"
+#define CHANGED_ROWS     50
+#define CHANGED_SHARE    0.1
+#define REST_FACTOR      4
+#define TABLE_FACTOR     100
+#define REWRITTEN_FACTOR 20
+/* What an analysis is assumed to have taken for each value, if this thread has not timed it. */
+#define VALUE_NS         50
+#define ASSUMED_NS_MAX   1e9
+#define LOCK_TIMEOUT     "100ms"
 
 /* What was seen of a table. */
 typedef struct TableState {
@@ -28,7 +32,8 @@ typedef struct TableState {
     double recent;        /* versions that lay in memory at the last look */
     double changed;       /* rows written since */
     bool ours;            /* new statistics are those that this thread has made */
-    int64_t rests_until_ns;
+    int64_t analysed_ns;  /* when they were made, or first seen */
+    double took_ns;
 } TableState;
 
 typedef struct AutoAnalyze {
@@ -86,11 +91,15 @@ static bool look_at_table(void *arg, const Object *object)
     if (analysed != state->analysed_rows && !state->ours) {
         state->rows = rows;
         state->changed = 0;
+        state->analysed_ns = clock_mono_ns();
+        state->took_ns = MIN(analysed * table->columns_count * VALUE_NS, ASSUMED_NS_MAX);
     }
     state->analysed_rows = analysed;
     state->ours = false;
     double changed = analysed < 0 ? rows : MAX(state->changed, fabs(rows - state->rows));
-    bool rests = clock_mono_ns() < state->rests_until_ns && changed < analysed;
+    double rest_ns = state->took_ns * (changed < analysed ? TABLE_FACTOR : REWRITTEN_FACTOR);
+    bool rests = (double)(clock_mono_ns() - state->analysed_ns) < rest_ns &&
+                 fabs(rows - state->rows) < analysed;
     if (!rests && changed > CHANGED_ROWS + CHANGED_SHARE * MAX(analysed, 0))
         array_push(look->scope, &look->due, table);
     return true;
@@ -117,8 +126,8 @@ static void analyse(AutoAnalyze *keeper, const Catalog *catalog, OwnSession *own
     } else {
         own_session_report(own, keeper->ctx);
     }
-    int64_t end_ns = clock_mono_ns();
-    state->rests_until_ns = end_ns + TABLE_FACTOR * (end_ns - start_ns);
+    state->analysed_ns = clock_mono_ns();
+    state->took_ns = (double)(state->analysed_ns - start_ns);
 }
 
 static void look_at_database(AutoAnalyze *keeper, Scope *scope, const Object *database)

@@ -45,7 +45,7 @@ def test_what_changes_is_analysed(server):
 
 @with_own_server
 def test_what_changes_all_the_time_rests(server):
-    """A hundred times as long as its analysis takes, unless all of it has changed."""
+    """A hundred times as long as its analysis takes, or twenty times if all of it has changed."""
     client = Client(server)
 
     def fill(table, rows):
