@@ -34,8 +34,8 @@ struct RowCodec {
 struct RowBuffer {
     uint32_t rows_max;
     uint32_t columns_count; /* with the extra ones */
-    Vector *columns;        /* as made: values, no validity */
-    uint64_t **validity;
+    char *values;           /* of one column after the other */
+    uint64_t *validity;     /* likewise */
     Vector *out;
 };
 
@@ -107,21 +107,46 @@ uint32_t row_codec_columns_count(const RowCodec *codec)
     return codec->columns_count;
 }
 
+/* Of a column of the current schema. */
+static uint8_t phys_of(const RowCodec *codec, uint32_t at)
+{
+    return codec->plans[codec->plans_count - 1].sources[at].slot.phys;
+}
+
+static size_t column_bytes(uint8_t phys, uint32_t rows)
+{
+    return align_up((size_t)phys_size[phys] * rows, alignof(Numeric));
+}
+
 RowBuffer *row_buffer_new(Scope *scope, const RowCodec *codec, uint32_t rows_max,
                           uint32_t columns_extra)
 {
     RowBuffer *buffer = scope_new(scope, RowBuffer);
+    size_t bytes = 0;
 
+    for (uint32_t i = 0; i < codec->columns_count; i++)
+        bytes += column_bytes(phys_of(codec, i), rows_max);
     buffer->rows_max = rows_max;
     buffer->columns_count = codec->columns_count + columns_extra;
-    buffer->columns = scope_new_array(scope, Vector, codec->columns_count);
-    buffer->validity = scope_new_array(scope, uint64_t *, codec->columns_count);
+    buffer->values = scope_alloc(scope, bytes);
+    buffer->validity =
+        scope_new_array(scope, uint64_t, (size_t)codec->columns_count * bitmap_words(rows_max));
     buffer->out = scope_new_array(scope, Vector, buffer->columns_count);
-    for (uint32_t i = 0; i < codec->columns_count; i++) {
-        vector_init_flat(&buffer->columns[i], scope, codec->columns[i]->type, rows_max);
-        buffer->validity[i] = scope_new_array(scope, uint64_t, bitmap_words(rows_max));
-    }
     return buffer;
+}
+
+/* Makes the vectors flat and without NULLs, whatever the last reader has made of them. */
+static void reset_vectors(const RowCodec *codec, RowBuffer *buffer)
+{
+    char *values = buffer->values;
+
+    for (uint32_t i = 0; i < codec->columns_count; i++) {
+        uint8_t phys = phys_of(codec, i);
+
+        buffer->out[i] = (Vector){
+            .type = codec->columns[i]->type, .phys = phys, .form = VECTOR_FLAT, .values = values};
+        values += column_bytes(phys, buffer->rows_max);
+    }
 }
 
 /* --- values --------------------------------------------------------------------------------- */
@@ -331,7 +356,8 @@ static bool read_piece(const RowCodec *codec, const Piece *piece, const RowBuffe
             fill_missing(piece, source, v);
         else if (!read_values(piece, source, v->values))
             return false;
-        mark_nulls(piece, source, v, buffer->validity[c], rows_count);
+        mark_nulls(piece, source, v, buffer->validity + (size_t)c * bitmap_words(buffer->rows_max),
+                   rows_count);
     }
     return true;
 }
@@ -343,7 +369,7 @@ Status row_decode_into(Ctx *ctx, const RowCodec *codec, const Str *rows, uint32_
     Piece piece;
 
     ASSERT(count <= buffer->rows_max);
-    memcpy(buffer->out, buffer->columns, codec->columns_count * sizeof *buffer->out);
+    reset_vectors(codec, buffer);
     for (uint32_t done = 0; done < count; done += piece.count) {
         if (!find_piece(codec, rows, done, count, &piece) ||
             !read_piece(codec, &piece, buffer, count))

@@ -260,21 +260,32 @@ static void note_subquery(void *arg, Expr **expr)
     *(bool *)arg |= (*expr)->kind != EXPR_COLUMN && expr_has_subquery(*expr);
 }
 
-/* One batch that is complete before it is written, or rows that come from no table. */
-static bool needs_no_buffer(const Plan *plan)
+static bool is_one_scanned_row(const Plan *plan)
+{
+    while (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
+        plan = plan->children[0];
+    return plan->kind == PLAN_SCAN && plan->scan.unique_match && plan->scan.bounds.in_count == 0;
+}
+
+static bool reads_no_table(const Plan *plan)
 {
     bool subquery = false;
 
     plan_each_expr((Plan *)plan, note_subquery, &subquery);
     switch (plan->kind) {
     case PLAN_PROJECT:
-    case PLAN_FILTER: return !subquery && needs_no_buffer(plan->children[0]);
-    case PLAN_SCAN: return plan->scan.unique_match && plan->scan.bounds.in_count == 0;
+    case PLAN_FILTER: return !subquery && reads_no_table(plan->children[0]);
     case PLAN_FUNCTION:
     case PLAN_ROWS:
     case PLAN_VALUES: return !subquery;
     default: return false;
     }
+}
+
+/* A single row is complete before it is written. */
+static bool needs_no_buffer(const Plan *plan)
+{
+    return is_one_scanned_row(plan) || reads_no_table(plan);
 }
 
 static bool wants_feed(const Plan *plan)
