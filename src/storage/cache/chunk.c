@@ -612,10 +612,20 @@ void chunk_prefetch(const Chunk *chunk, const uint32_t *rows, uint32_t count)
     if (values == NULL || count == 0)
         return;
     size_t first = rows[0] * width, last = rows[count - 1] * width;
-    if (last - first < (size_t)count * LINE_BYTES / 2) /* the processor finds a sequence itself */
-        return;
+    if (count > 1 && last - first < (size_t)count * LINE_BYTES / 2)
+        return; /* the processor finds a sequence itself */
     for (uint32_t i = 0; i < count; i++)
         prefetch_far(values + rows[i] * width);
+}
+
+void chunk_prefetch_strings(const Chunk *chunk, const uint32_t *rows, uint32_t count)
+{
+    for (uint32_t i = 0; chunk->form == CHUNK_STRINGS && i < count; i++) {
+        Str string = chunk_string(chunk, rows[i]);
+
+        prefetch_far(string.ptr);
+        prefetch_far(string.ptr + MIN(string.len, (size_t)LINE_BYTES));
+    }
 }
 
 uint32_t chunk_find_code(const Chunk *chunk, const Vector *v, uint32_t row)

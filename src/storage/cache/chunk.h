@@ -75,6 +75,8 @@ void chunk_gather(const Chunk *chunk, const uint32_t *rows, uint32_t count,
                   const ChunkBuffer *buffer, Vector *out);
 /* Starts to fetch what chunk_gather will read, so that the misses of several columns overlap. */
 void chunk_prefetch(const Chunk *chunk, const uint32_t *rows, uint32_t count);
+/* A while after that, the same for the bytes of strings. */
+void chunk_prefetch_strings(const Chunk *chunk, const uint32_t *rows, uint32_t count);
 
 /* The number of v[row] in the dictionary of a chunk of codes; its length: it is not there. */
 uint32_t chunk_find_code(const Chunk *chunk, const Vector *v, uint32_t row);

@@ -232,7 +232,13 @@ Status ros_file_read(Ctx *ctx, Scope *scope, RosFile *file, const ParquetRange *
 
 uint32_t ros_file_column(const RosFile *file, uint32_t column_id)
 {
-    for (uint32_t i = 0; i < file->schema.columns_count; i++) {
+    uint32_t count = file->schema.columns_count;
+    /* Ids are consecutive, unless a column was dropped. */
+    uint32_t guess = count ? column_id - file->schema.columns[0].column_id : 0;
+
+    if (guess < count && file->schema.columns[guess].column_id == column_id)
+        return guess + 1;
+    for (uint32_t i = 0; i < count; i++) {
         if (file->schema.columns[i].column_id == column_id)
             return i + 1;
     }

@@ -6,6 +6,7 @@
 // Few rows of a group whose chunks are not cached come from its row file instead. Any thread.
 #include "base/scratch.h"
 #include "storage/overflow/overflow.h"
+#include "storage/ros/whole_rows.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/storage_core.h"
 #include "storage/table/table_int.h"
@@ -245,6 +246,22 @@ static void scatter(Scope *scope, const Vector *from, const uint32_t *places, ui
     }
 }
 
+/* The codec's columns of the rows. */
+static Status read_columns(Ctx *ctx, const Fetch *fetch, const FileRows *from, Vector *out)
+{
+    uint32_t count = row_codec_columns_count(fetch->codec);
+    uint32_t *columns = scope_new_scratch(fetch->scope, uint32_t, count);
+
+    for (uint32_t c = 0; c < count; c++) {
+        const RowColumn *column = row_codec_column(fetch->codec, c);
+
+        columns[c] = ros_file_column(from->file, column->column_id);
+        if (columns[c] == UINT32_MAX)
+            datum_to_vector(&column->missing, fetch->scope, &out[c]);
+    }
+    return ros_whole_rows_read(ctx, fetch->scope, from, columns, count, out);
+}
+
 /* The columns of a group's rows that were found. */
 static Status read_run(Ctx *ctx, const Fetch *fetch, const Wanted *run, uint32_t count, Batch *out)
 {
@@ -252,8 +269,7 @@ static Status read_run(Ctx *ctx, const Fetch *fetch, const Wanted *run, uint32_t
     uint32_t *rows = scope_new_array(fetch->scope, uint32_t, 2 * (size_t)count);
     uint32_t *places = rows + count, found = 0;
     FileRows from = {run->file, run->group, rows, 0, fetch->read->keys_count <= ROW_FILE_ROWS_MAX};
-    ChunkBuffer buffer;
-    Vector values;
+    Vector *values = scope_new_scratch(fetch->scope, Vector, out->columns_count);
 
     for (uint32_t i = 0; i < count; i++) {
         if (run[i].row == UINT32_MAX)
@@ -262,19 +278,11 @@ static Status read_run(Ctx *ctx, const Fetch *fetch, const Wanted *run, uint32_t
         places[found++] = fetch->places[run[i].key];
     }
     from.count = found;
-    for (uint32_t c = 0; found && c < out->columns_count; c++) {
-        const RowColumn *column = row_codec_column(fetch->codec, c);
-        uint32_t at = ros_file_column(run->file, column->column_id);
-
-        if (at == UINT32_MAX) {
-            datum_to_vector(&column->missing, fetch->scope, &values);
-            scatter(fetch->scope, &values, places, found, out->rows_count, &out->columns[c]);
-            continue;
-        }
-        chunk_buffer_init(&buffer, fetch->scope, column->type, found);
-        TRY(ros_rows_read(ctx, fetch->scope, &from, at, &buffer, &values));
-        scatter(fetch->scope, &values, places, found, out->rows_count, &out->columns[c]);
-    }
+    if (found == 0)
+        return OK;
+    TRY(read_columns(ctx, fetch, &from, values));
+    for (uint32_t c = 0; c < out->columns_count; c++)
+        scatter(fetch->scope, &values[c], places, found, out->rows_count, &out->columns[c]);
 done:
     return st;
 }
@@ -348,35 +356,13 @@ static Status decode_in_order(Ctx *ctx, Fetch *fetch, Batch *out)
 
 /* --- one row -------------------------------------------------------------------------------- */
 
-/* Room for one value of a column. */
-typedef struct One {
-    union {
-        Numeric numeric; /* the largest */
-        char bytes[sizeof(Numeric)];
-    };
-    uint64_t validity;
-    uint32_t index;
-} One;
-
 static Status read_one(Ctx *ctx, const Fetch *fetch, const Wanted *wanted, Batch *out)
 {
-    Status st = OK;
-    One *ones = scope_new_array(fetch->scope, One, out->columns_count);
     FileRows from = {wanted->file, wanted->group, &wanted->row, 1, .is_lookup = true};
+    Status st = read_columns(ctx, fetch, &from, out->columns);
 
-    for (uint32_t c = 0; c < out->columns_count; c++) {
-        const RowColumn *column = row_codec_column(fetch->codec, c);
-        uint32_t at = ros_file_column(wanted->file, column->column_id);
-        ChunkBuffer buffer = {ones[c].bytes, &ones[c].index, &ones[c].validity};
-
-        if (at == UINT32_MAX) {
-            datum_to_vector(&column->missing, fetch->scope, &out->columns[c]);
-            continue;
-        }
-        TRY(ros_rows_read(ctx, fetch->scope, &from, at, &buffer, &out->columns[c]));
-        out->columns[c].type = column->type;
-    }
-done:
+    for (uint32_t c = 0; c < out->columns_count; c++)
+        out->columns[c].type = row_codec_column(fetch->codec, c)->type;
     return st;
 }
 

@@ -5,6 +5,7 @@
 #include "base/scratch.h"
 #include "storage/overflow/overflow.h"
 #include "storage/ros/entries.h"
+#include "storage/ros/whole_rows.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_walk.h"
 
@@ -33,15 +34,12 @@ static Status encode_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str
     Vector *vectors = scope_new_array(scope, Vector, schema->columns_count + 1);
     size_t *ends = scope_new_array(scope, size_t, count);
     StrBuf *bytes = scope_new(scope, StrBuf);
-    ChunkBuffer buffer;
+    uint32_t *columns = scope_new_array(scope, uint32_t, schema->columns_count + 1);
 
     strbuf_init_in(bytes, scope);
-    for (uint32_t i = keys ? 0 : 1; i <= schema->columns_count; i++) {
-        SqlType type = i == ROS_KEY_COLUMN ? sql_type(OID_BYTEA) : schema->columns[i - 1].type;
-
-        chunk_buffer_init(&buffer, scope, type, count);
-        TRY(ros_rows_read(ctx, scope, from, i, &buffer, &vectors[i]));
-    }
+    for (uint32_t i = 0; i <= schema->columns_count; i++)
+        columns[i] = i == ROS_KEY_COLUMN && !keys ? UINT32_MAX : i;
+    TRY(ros_whole_rows_read(ctx, scope, from, columns, schema->columns_count + 1, vectors));
     TRY(ros_rows_encode(ctx, from->file, vectors + 1, count, bytes, ends));
     for (uint32_t i = 0; i < count; i++) {
         size_t start = i ? ends[i - 1] : 0;
