@@ -247,7 +247,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("backup/${test}" PROPERTIES LABELS crash TIMEOUT 600)
   endforeach()
-  foreach(test store safety branch faults gateway suite cluster)
+  foreach(test store safety branch faults gateway suite cluster lookups)
     add_test(NAME "bucket/${test}" COMMAND tests/bucket/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("bucket/${test}" PROPERTIES LABELS crash TIMEOUT 600)

@@ -61,9 +61,8 @@ Status continuity_find_missing(Ctx *ctx, Bucket *bucket, bool *out)
     const Head *head = bucket->head;
     Search search = {.stores = bucket->stores};
     ObjectIds named = {0};
-    ObjectId next;
 
-    cache_list_objects(bucket->cache, scope, &named, &next);
+    cache_list_required_objects(bucket->cache, scope, &named); /* OBJ-14 */
     for (uint32_t i = 0; i < named.count; i++) {
         if (named.data[i].group == head->group && !object_id_precedes(named.data[i], head->settled))
             array_push(scope, &search.ids, named.data[i]);

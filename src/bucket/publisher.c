@@ -10,6 +10,7 @@
 #include "os/clock.h"
 #include "storage/export/checkpoint.h"
 #include "storage/export/retention.h"
+#include "storage/format.h"
 #include "storage/storage_key.h"
 
 #define LOG_BYTES_MAX      ((uint64_t)64 << 20)
@@ -94,6 +95,41 @@ done:
     return st;
 }
 
+/* The path of a column file's row file; NULL for any other file. */
+static const char *row_file_of(Scope *scope, const char *path)
+{
+    const char *suffix = strrchr(path, '.');
+
+    if (!suffix || strcmp(suffix, ".parquet") != 0)
+        return NULL;
+    return scope_printf(scope, "%.*s" ROW_FILE_SUFFIX, (int)(suffix - path), path);
+}
+
+/* OBJ-14: they are not among the required objects, and one that fails to upload is left out. */
+static Status add_row_files(Ctx *ctx, Publication *self, const Checkpoint *checkpoint)
+{
+    Status st = OK;
+    BucketFiles *files = self->bucket->files;
+
+    for (uint32_t i = 0; i < checkpoint->files_count; i++) {
+        const char *source = row_file_of(self->scope, checkpoint_source(checkpoint, i));
+        RemoteObject *object;
+
+        if (!source)
+            continue;
+        if (upload_await(ctx, self->scope, files, source, &object) != OK) {
+            error_clear(ctx);
+            TRY(ctx_check_cancel(ctx));
+            continue;
+        }
+        ImageFile file = {.path = row_file_of(self->scope, checkpoint->files[i].path),
+                          .object = object_describe(object)};
+        array_push(self->scope, &self->image.files, file);
+    }
+done:
+    return st;
+}
+
 static Status capture(Ctx *ctx, Publication *self)
 {
     Status st = OK;
@@ -116,6 +152,8 @@ static Status capture(Ctx *ctx, Publication *self)
     }
     for (uint32_t i = 0; i < checkpoint->files_count; i++)
         TRY(add_file(ctx, self, checkpoint, i));
+    if (storage_has_current_format(bucket->storage)) /* earlier releases refuse row files */
+        TRY(add_row_files(ctx, self, checkpoint));
     sealer_use(&sealer, storage_keyring(bucket->storage));
     TRY(image_encode(ctx, &sealer, &self->image, &self->encoded));
 done:
@@ -182,7 +220,11 @@ static Status publish(Ctx *ctx, Publication *self)
     self->log_bytes = bucket->log_bytes;
     self->stored_log_bytes = bucket->stored_log_bytes;
     uint64_t sequence = bucket->head->sequence + 1;
+    bool follows_erasure =
+        !self->is_base && bucket->erased_ts > head_newest(bucket->head)->erased_ts;
     mutex_unlock(&bucket->mutex);
+    if (follows_erasure) /* else the checkpoint would keep the object of an erased file (OBJ-6) */
+        TRY(uploads_await_removed(ctx, bucket->files));
     TRY(capture(ctx, self));
     bucket->local.sequence = sequence;
     bucket->local.counter = bucket->stored_counter;

@@ -4,8 +4,10 @@
 // reused. See stores.h.
 #include "bucket/stores.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/resources.h"
 #include "os/thread.h"
 
 #define RANGE_BYTES    ((size_t)32 << 20)
@@ -190,6 +192,24 @@ Status stores_sweep_versions(Ctx *ctx, Stores *stores, const char *prefix, bool 
                              StoreVersions *out)
 {
     WITH_CLIENT(store->ops->sweep_versions(ctx, store, prefix, deletes, out));
+}
+
+File *stores_open_local(Stores *stores, const char *key)
+{
+    File *file = NULL;
+
+    if (strstr(stores->url, "://") || !resources_is_local_disk(stores->url))
+        return NULL;
+    char *path = mem_printf("%s/%s", stores->url, key);
+    int error = files_os()->ops->open(files_os(), path, FILE_READ | FILE_PARKED, &file);
+    mem_free(path);
+    return error ? NULL : file;
+}
+
+void stores_count_read(Stores *stores, size_t bytes)
+{
+    stores->counts.requests++;
+    stores->counts.received_bytes += bytes;
 }
 
 /* --- in turn -------------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_BUCKET_STORES_H
 #define DBASPOT_BUCKET_STORES_H
 
+#include "os/file_ops.h"
 #include "os/store/store.h"
 
 typedef struct Stores Stores;
@@ -32,6 +33,11 @@ Status stores_erase(Ctx *ctx, Stores *stores, const char *key);
 Status stores_list(Ctx *ctx, Scope *scope, Stores *stores, const char *folder, StoreObjects *out);
 Status stores_sweep_versions(Ctx *ctx, Stores *stores, const char *prefix, bool deletes,
                              StoreVersions *out);
+
+/* The file of an object, if the store is a directory on a local disk and has it; else NULL. */
+File *stores_open_local(Stores *stores, const char *key);
+/* Counts a read of such a file as a request. */
+void stores_count_read(Stores *stores, size_t bytes);
 
 /* One thread at a time has the turn. The wait can be cancelled. */
 Status stores_begin_turn(Ctx *ctx, Stores *stores);

@@ -16,6 +16,8 @@ typedef struct DiskSpace {
 double resources_cpu_seconds(void);
 /* Zeros if the path cannot be examined. */
 DiskSpace resources_disk_space(const char *path);
+/* True if the path's file system is known to need no network. */
+bool resources_is_local_disk(const char *path);
 /* The disk space that a directory and all below it take; what cannot be examined counts as 0. */
 uint64_t resources_tree_bytes(const char *path);
 

@@ -8,7 +8,9 @@
 #include "os/file.h"
 
 /* The slot of the store's log. No limit drops it. */
-#define REMOTE_SLOT "object store"
+#define REMOTE_SLOT     "object store"
+/* It replaces ".parquet" in the name of a column file's row file. */
+#define ROW_FILE_SUFFIX ".rows"
 
 typedef struct RemoteFiles {
     Files *files;
@@ -19,6 +21,13 @@ typedef struct RemoteFiles {
     /* Makes the cached blocks of a remote file and its object agree with their checksums, as far as
        one of the two is sound. A local file passes. */
     Status (*mend)(Ctx *ctx, Files *files, const char *path);
+    /* False on a follower, whose new files stay on its disk. */
+    bool (*can_upload)(Files *files);
+    /* Starts to upload a finished row file. Its local copy goes afterwards. */
+    void (*upload)(Files *files, const char *path);
+    /* Calls `each` for 0 to count - 1 on several threads, and stops at the first error. */
+    Status (*overlap)(Ctx *ctx, uint32_t count, Status (*each)(Ctx *ctx, void *arg, uint32_t index),
+                      void *arg);
     bool is_cold; /* most of tier 3 would have to be downloaded */
 } RemoteFiles;
 

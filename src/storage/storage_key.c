@@ -10,6 +10,7 @@
 #include "os/sealed_files.h"
 #include "storage/export/retention.h"
 #include "storage/keys/rotation.h"
+#include "storage/rowfile/row_file.h"
 #include "storage/storage_key.h"
 
 /* How long re-encryption waits for files that are being written under an old key. */
@@ -95,6 +96,8 @@ static Status reencrypt(Ctx *ctx, void *owner, bool *complete)
     uint32_t left = 0;
 
     TRY(wal_rekey(ctx, storage->wal));
+    /* Building them again costs no more than copying them, and a damaged one stops nothing. */
+    TRY(row_files_discard_remote(ctx, storage));
     TRY(rekey_files(ctx, storage, &left));
     for (int64_t end_ns = clock_mono_ns() + WRITERS_WAIT_NS; left && clock_mono_ns() < end_ns;) {
         TRY(host_sleep_until(ctx, clock_mono_ns() + WRITERS_POLL_NS));

@@ -18,6 +18,7 @@ import time
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for name in ("shard", "backup")]
 
 import cloud
+import large_items
 from sharded import STEADY, ShardedCluster, expect, expect_equal, expect_error, wait_for, wire
 
 QUICK = ("--archive-timeout", "50ms", "--object-store-checkpoint-interval", "500ms", "--autovacuum=off", *STEADY)
@@ -636,6 +637,31 @@ def test_a_cluster_outlasts_its_store(program):
         cluster.await_health()
         heir.rows("SELECT dbaspot_create_branch('b')")
         await_rows(cluster.serve_alone("--branch", "b"), "t", 3000)
+
+
+def test_a_follower_reads_the_row_objects_of_its_leader(program):
+    def local_look_up(node, count):
+        for key in large_items.chance.sample(range(1, large_items.ROWS), count):
+            expect_equal(node.local(f"SELECT name, note FROM item WHERE id = {key}"), [[large_items.md5(key), large_items.md5(-key)]])
+
+    def figure(node, query):
+        return int(node.local(query)[0][0])
+
+    lacking = "SELECT count(*) FROM dbaspot.files WHERE row_file_bytes = 0 AND rows > 1000"
+    with StoredCluster(program, flags=(*large_items.CACHED, "64MB", "--row-group-rows", "1000", "--row-file-limit", "2MB")) as cluster:
+        leader, second, _ = cluster.roles()
+        leader.rows(large_items.ITEMS)
+        leader.rows("VACUUM")
+        wait_for(lambda: local_look_up(leader, 50) or not figure(leader, lacking), "the leader's row files")
+        leader.rows("DELETE FROM item WHERE id = 0")
+        before = rebases(second)
+        leader.rows("VACUUM (ERASE)")
+        wait_for(lambda: rebases(second) > before, "a rebase")
+        for node in second, cluster.add():
+            wait_for(lambda node=node: node.local("SELECT count(*) FROM item") == [[str(large_items.ROWS - 1)]], "the rows")
+            local_look_up(node, 200)
+            expect_equal([figure(node, lacking), figure(node, "SELECT page_reads FROM dbaspot.storage")], [0, 0])
+        cluster.collect()
 
 
 if __name__ == "__main__":

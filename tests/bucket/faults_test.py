@@ -20,6 +20,7 @@ import sys
 import threading
 import time
 
+import large_items
 from stores import ROUNDS, SEED, TESTS, Client, Workload, case, equal, error, expect, kill, sql, status, stored, value, wait_for, wire
 
 sys.path.append(str(TESTS / "shard"))
@@ -537,6 +538,59 @@ def test_an_interrupted_move_loses_nothing(site, proxy):
     proxy.choose = lambda request: PASS
     site.open("a").stop()
     equal(site.export("b"), before)
+
+
+def is_row_request(request):
+    first, _, last = request.headers.get("Range", "bytes=0-0").removeprefix("bytes=").partition("-")
+    return int(last) - int(first) == 4095
+
+
+@behind_proxy
+def test_lookups_over_a_network(site, proxy):
+    large_items.items(site, *large_items.CACHED, "64MB").stop()
+    # The index gets row groups that are too large for the columnar cache.
+    server = site.open("a", "--cache-limit", "300kB", "--row-group-rows", "64000")
+    sql(server, "CREATE INDEX ON item (owner)", "CHECKPOINT")
+
+    def probe(owners):
+        found = sql(server, "SET dbaspot.spot = off", ";".join(f"SELECT name, note FROM item WHERE owner = {n}" for n in owners))
+        equal(len(found), 10 * len(owners))
+
+    row_file_bytes = "SELECT row_file_bytes FROM dbaspot.storage"
+    before = value(server, row_file_bytes)
+    wait_for(lambda: probe(range(3, large_items.ROWS // 10, 64)) or value(server, row_file_bytes) != before, "the index's row file")
+    server.stop()
+    server = site.open("empty", *large_items.SMALL)
+    large_items.expect_one_request_each(server)
+    probe(range(2, large_items.ROWS // 10, 64))  # for the directories
+    requests, _, _ = large_items.cost(server, lambda: probe(range(1, large_items.ROWS // 10, 64)))
+    expect(requests <= 100 * 11 + large_items.OTHER_REQUESTS, f"{requests} requests for 100 times ten rows")
+
+    # No request is answered before all ten have arrived. Another session is served meanwhile.
+    together, answers = threading.Barrier(10, lambda: answers.append(value(server, "SELECT 1")), timeout=20), []
+    arrivals = itertools.count()
+
+    def hold(request):
+        if is_row_request(request) and next(arrivals) < 10:
+            together.wait()
+        return PASS
+
+    proxy.choose = hold
+    equal(len(sql(server, f"SELECT name, note FROM item WHERE id IN ({', '.join(map(str, range(777, large_items.ROWS, 6400)))})")), 10)
+    equal(answers, ["1"])
+
+    # A store that fails has damaged nothing, and a wait for it can be cancelled.
+    proxy.choose = lambda request: FORBID if is_row_request(request) else PASS
+    equal(error(server, "SELECT * FROM item WHERE id = 4711"), "58030")
+    proxy.choose = lambda request: PASS
+    proxy.flows.clear()
+    with Client(server) as client:
+        client.rows("SET statement_timeout = '200ms'")
+        for keys in "4711", "4711, 24711, 44711":
+            equal(wire.error_of(client.run(f"SELECT * FROM item WHERE id IN ({keys})")), "57014")
+    proxy.flows.set()
+    expect("built again" not in server.text(), "a row file was given up")
+    equal(large_items.lacks_row_files(server), 0)
 
 
 if __name__ == "__main__":

@@ -33,6 +33,7 @@ void block_move_locked(Block *block, BlockList *list, bool is_first)
     *(block->previous ? &block->previous->next : &list->first) = block;
     *(block->next ? &block->next->previous : &list->last) = block;
     list->bytes += block->bytes;
+    block->used_tick = block->object->cache->room->ticks;
 }
 
 Block *block_find_locked(const RemoteObject *object, uint32_t index)
@@ -101,17 +102,22 @@ static Block *oldest_unused(const BlockList *list)
     return block;
 }
 
+Block *block_next_victim_locked(const CacheRoom *room, uint64_t entering_bytes)
+{
+    Block *on_probation = oldest_unused(&room->probation), *proven = oldest_unused(&room->proven);
+    uint64_t probation_bytes_min = MAX(room->limit / 4, OBJECT_BLOCK_BYTES);
+
+    if (proven && (!on_probation || room->probation.bytes + entering_bytes <= probation_bytes_min))
+        return proven;
+    return on_probation;
+}
+
 static void evict_locked(BlockCache *cache)
 {
-    uint64_t bytes_max = cache->room->limit;
+    const CacheRoom *room = cache->room;
 
-    while (!cache->is_halted &&
-           cache->room->probation.bytes + cache->room->proven.bytes > bytes_max) {
-        Block *on_probation = oldest_unused(&cache->room->probation),
-              *proven = oldest_unused(&cache->room->proven);
-        Block *victim = proven && (!on_probation || cache->room->probation.bytes <= bytes_max / 4)
-                            ? proven
-                            : on_probation;
+    while (!cache->is_halted && room->probation.bytes + room->proven.bytes > room->limit) {
+        Block *victim = block_next_victim_locked(room, 0);
 
         if (!victim)
             break;

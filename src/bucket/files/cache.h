@@ -24,9 +24,11 @@ typedef struct RemoteObject {
     uint64_t bytes;
     uint32_t blocks_count;
     uint32_t *checksums;
+    bool is_disposable; /* it was adopted as a row file, so its loss loses no data (OBJ-14) */
     /* Guarded by the room's mutex. */
     struct Block **blocks; /* NULL before the first */
     uint32_t next_miss, ahead;
+    struct Ranges *ranges; /* NULL before the first object_read_range */
 } RemoteObject;
 
 typedef struct BlockCacheOptions {
@@ -34,7 +36,7 @@ typedef struct BlockCacheOptions {
     const char *dir; /* NULL: blocks are kept in memory, and the disk is left alone */
     CacheRoom *room;
     void (*on_miss)(
-        void); /* on the reader's thread, for each block that it has fetched; may be NULL */
+        void); /* on the reader's thread, for each request that it has caused; may be NULL */
 } BlockCacheOptions;
 
 BlockCache *cache_new(const BlockCacheOptions *options);
@@ -64,9 +66,14 @@ FileObject object_describe(const RemoteObject *object);
 void cache_keep_foreign_objects(BlockCache *cache, Scope *scope);
 /* Appends all objects that have references. No other one before *settled will ever be named. */
 void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectId *settled);
+/* Appends those that are not disposable. */
+void cache_list_required_objects(BlockCache *cache, Scope *scope, ObjectIds *out);
 
 /* As the `read` of FilesOps; it waits as os/file_wait.h describes. */
 int object_read(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done);
+/* The same, but a miss requests only these bytes. The caller verifies them, since the object's
+   checksums cover whole blocks. ENOENT if the store lacks the object, EBADMSG if that is cut. */
+int object_read_range(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done);
 /* Drops its cached blocks that are damaged, and compares the others with the store. If they differ
    there, it is uploaded again. E_DATA_CORRUPTED if neither has a sound copy. `path` names it. */
 Status object_mend(Ctx *ctx, RemoteObject *object, const char *path);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cache's state, shared by objects.c, blocks.c and fetch.c. The room's mutex guards all of it,
+// The cache's state, shared by the files that implement cache.h. The room's mutex guards all of it,
 // and is not held while a block's bytes are read or written.
 #ifndef DBASPOT_BUCKET_FILES_CACHE_INT_H
 #define DBASPOT_BUCKET_FILES_CACHE_INT_H
@@ -35,6 +35,7 @@ typedef struct Block {
     bool is_on_disk;
     bool is_detached;      /* its object no longer has it */
     int64_t first_read_ns; /* 0: not yet */
+    uint64_t used_tick;    /* the room's clock when it entered, or was last read */
     File *file;
     char *memory; /* instead, if the disk did not take it */
     char *failure;
@@ -47,6 +48,7 @@ struct CacheRoom {
     uint32_t caches_count;
     BlockList probation, proven; /* blocks that were read at one time, and at several */
     uint64_t hits, misses;
+    uint64_t ticks; /* a logical clock, which each miss of a range advances */
 };
 
 struct BlockCache {
@@ -71,6 +73,8 @@ Block *block_find_locked(const RemoteObject *object, uint32_t index);
 void block_detach_locked(Block *block);
 void block_release_locked(Block *block);
 void block_note_read_locked(Block *block);
+/* The block that a full cache evicts once so many bytes have entered; NULL: all are in use. */
+Block *block_next_victim_locked(const CacheRoom *room, uint64_t entering_bytes);
 /* To be freed by the caller. */
 char *block_path(const Block *block);
 /* For the one user who fills it. These return false if it is not on disk afterwards. */
@@ -79,5 +83,13 @@ bool block_check_stored(Block *block, StrBuf *buffer);
 
 /* fetch.c: replaces the buffer's contents. E_DATA_CORRUPTED unless it has the object's checksum. */
 Status block_download(Ctx *ctx, const RemoteObject *object, uint32_t index, StrBuf *buffer);
+/* Starts to fetch or check the block unless it is ready. NULL: it cannot be fetched any more. */
+Block *block_want_locked(RemoteObject *object, uint32_t index, bool is_urgent);
+/* Waits for a wanted block, and reads from it at `offset` of its object. It releases the mutex
+   meanwhile, and returns an errno value. */
+int block_read_locked(Block *block, void *out, size_t bytes, uint64_t offset, size_t *done);
+
+/* ranges.c. NULL allowed. */
+void ranges_free(struct Ranges *ranges);
 
 #endif

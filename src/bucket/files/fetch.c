@@ -121,8 +121,7 @@ void cache_halt(BlockCache *cache)
 
 /* --- readers -------------------------------------------------------------------------------- */
 
-/* NULL: it cannot be fetched any more. */
-static Block *want_locked(RemoteObject *object, uint32_t index, bool is_urgent)
+Block *block_want_locked(RemoteObject *object, uint32_t index, bool is_urgent)
 {
     BlockCache *cache = object->cache;
     Block *block = block_find_locked(object, index);
@@ -154,7 +153,7 @@ static Block *want_locked(RemoteObject *object, uint32_t index, bool is_urgent)
 void object_prefetch(RemoteObject *object, uint32_t index)
 {
     mutex_lock(&object->cache->room->mutex);
-    (void)want_locked(object, index, false);
+    (void)block_want_locked(object, index, false);
     mutex_unlock(&object->cache->room->mutex);
 }
 
@@ -172,7 +171,7 @@ static void read_ahead_locked(RemoteObject *object, uint32_t index, uint32_t las
     object->next_miss = index + 1;
     last = index + MIN(MAX(last - index, object->ahead), ahead_max);
     while (++index <= last && index < object->blocks_count)
-        (void)want_locked(object, index, false);
+        (void)block_want_locked(object, index, false);
 }
 
 static int await_locked(Block *block)
@@ -201,32 +200,37 @@ static int copy_out(const Block *block, void *out, size_t bytes, size_t offset, 
     return 0;
 }
 
+int block_read_locked(Block *block, void *out, size_t bytes, uint64_t offset, size_t *done)
+{
+    CacheRoom *room = block->object->cache->room;
+    size_t within = offset % OBJECT_BLOCK_BYTES;
+
+    block->users++;
+    room->hits += block->state == BLOCK_READY;
+    int error = await_locked(block);
+    if (!error) {
+        block_note_read_locked(block);
+        mutex_unlock(&room->mutex);
+        error = copy_out(block, out, MIN(bytes, block->bytes - within), within, done);
+        mutex_lock(&room->mutex);
+        if (error && error != EINPROGRESS && error != ECANCELED)
+            block_detach_locked(block);
+    }
+    block_release_locked(block);
+    return error;
+}
+
 static int read_once(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done)
 {
     BlockCache *cache = object->cache;
     uint32_t index = (uint32_t)(offset / OBJECT_BLOCK_BYTES);
-    size_t within = offset % OBJECT_BLOCK_BYTES;
 
     mutex_lock(&cache->room->mutex);
-    Block *block = want_locked(object, index, true);
-    if (!block) {
-        mutex_unlock(&cache->room->mutex);
-        return file_wait_fail("the database is being closed");
-    }
-    block->users++;
-    cache->room->hits += block->state == BLOCK_READY;
-    if (!block->first_read_ns)
+    Block *block = block_want_locked(object, index, true);
+    if (block && !block->first_read_ns)
         read_ahead_locked(object, index, (uint32_t)((offset + bytes - 1) / OBJECT_BLOCK_BYTES));
-    int error = await_locked(block);
-    if (!error) {
-        block_note_read_locked(block);
-        mutex_unlock(&cache->room->mutex);
-        error = copy_out(block, out, MIN(bytes, block->bytes - within), within, done);
-        mutex_lock(&cache->room->mutex);
-        if (error)
-            block_detach_locked(block);
-    }
-    block_release_locked(block);
+    int error = block ? block_read_locked(block, out, bytes, offset, done)
+                      : file_wait_fail("the database is being closed");
     mutex_unlock(&cache->room->mutex);
     return error;
 }

@@ -33,7 +33,12 @@ bool bucket_files_is_table(const char *path)
         is_inside |= str_is(str_make(path, strcspn(path, "/")), folders[i]);
     return is_inside && !strstr(path, "/load-") &&
            (has_suffix(path, ".sst") || has_suffix(path, ".parquet") || has_suffix(path, ".load") ||
-            has_suffix(path, ".hnsw"));
+            has_suffix(path, ".hnsw") || bucket_files_is_row_file(path));
+}
+
+bool bucket_files_is_row_file(const char *path)
+{
+    return strstr(path, ROW_FILE_SUFFIX) != NULL;
 }
 
 bool name_of_path(const BucketFiles *self, const char *path, char out[NAME_SIZE])
@@ -82,6 +87,7 @@ static int open_locked(BucketFiles *self, const char *path, const char *name, ui
                        .next = inode->handles,
                        .inode = inode,
                        .flags = flags,
+                       .is_row_file = bucket_files_is_row_file(name),
                        .object = below ? NULL : inode->object,
                        .below = below};
     rwlock_init(&handle->lock);
@@ -172,10 +178,14 @@ static int leave_local(File *file, int error)
 
 static int read_file(File *file, void *out, size_t bytes, uint64_t offset, size_t *done)
 {
+    Handle *handle = (Handle *)file;
     File *below = enter_local(file);
 
-    return below ? leave_local(file, os()->read(below, out, bytes, offset, done))
-                 : object_read(((Handle *)file)->object, out, bytes, offset, done);
+    if (below)
+        return leave_local(file, os()->read(below, out, bytes, offset, done));
+    if (handle->is_row_file)
+        return object_read_range(handle->object, out, bytes, offset, done);
+    return object_read(handle->object, out, bytes, offset, done);
 }
 
 static int file_bytes(File *file, uint64_t *out)
@@ -450,6 +460,24 @@ static Status mend(Ctx *ctx, Files *files, const char *path)
     return st;
 }
 
+static bool can_upload(Files *files)
+{
+    BucketFiles *self = (BucketFiles *)files;
+
+    mutex_lock(&self->mutex);
+    bool is_uploading = self->is_uploading;
+    mutex_unlock(&self->mutex);
+    return is_uploading;
+}
+
+static void upload(Files *files, const char *path)
+{
+    BucketFiles *self = (BucketFiles *)files;
+
+    self->changes_count++; /* a checkpoint may have begun while it was a draft */
+    upload_request(self, path);
+}
+
 static Status find_local_files(Ctx *ctx, BucketFiles *self, const char *folder)
 {
     Status st = OK;
@@ -502,6 +530,9 @@ Status bucket_files_open(Ctx *ctx, const BucketFilesOptions *options, BucketFile
     self->remote = (RemoteFiles){.files = &self->files,
                                  .adopt = adopt_described,
                                  .mend = mend,
+                                 .can_upload = can_upload,
+                                 .upload = upload,
+                                 .overlap = stores_each,
                                  .note_copy = options->notes_copies ? note_copy : NULL};
     self->options = *options;
     self->scope = scope;
@@ -577,7 +608,7 @@ void bucket_files_list_remote(BucketFiles *self, Scope *scope, StoreNames *out)
 
     mutex_lock(&self->mutex);
     for (uint32_t at = 0; strmap_next(self->names, &at, &key, &name);) {
-        if (!((Name *)name)->inode->is_local)
+        if (!((Name *)name)->inode->is_local && !bucket_files_is_row_file(((Name *)name)->path))
             array_push(scope, out, str_to_c(scope, key));
     }
     mutex_unlock(&self->mutex);
@@ -593,7 +624,7 @@ BucketFilesStats bucket_files_stats(BucketFiles *self)
     for (uint32_t at = 0; strmap_next(self->names, &at, &key, &value);) {
         const Inode *inode = ((Name *)value)->inode;
 
-        if (inode->names != value)
+        if (inode->names != value || bucket_files_is_row_file(inode->names->path))
             continue;
         stats.files_count++;
         stats.remote_bytes += inode->object ? inode->bytes : 0;

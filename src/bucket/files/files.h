@@ -34,12 +34,15 @@ const RemoteFiles *bucket_files_prepare(BucketFiles *self);
 
 /* Whether a file with this path, relative to the directory, can be remote. */
 bool bucket_files_is_table(const char *path);
+/* Of such a file: whether it is a row file or the draft of one. It is uploaded only on request,
+   and read by small ranges. */
+bool bucket_files_is_row_file(const char *path);
 /* Gives an object that relative path. */
 Status bucket_files_adopt(Ctx *ctx, BucketFiles *self, const char *path,
                           const FileObject *described);
 /* Makes the table of remote files durable. */
 Status bucket_files_sync(Ctx *ctx, BucketFiles *self);
-/* Appends the relative paths of the files that have no local copy. */
+/* Appends the relative paths of the files that have no local copy, apart from row files. */
 void bucket_files_list_remote(BucketFiles *self, Scope *scope, StoreNames *out);
 
 /* upload.c. REQUIRES: the cache has an epoch. */
@@ -53,7 +56,9 @@ void upload_request(BucketFiles *self, const char *path);
 /* Waits for its object, which has a reference until `scope` closes. */
 Status upload_await(Ctx *ctx, Scope *scope, BucketFiles *self, const char *path,
                     RemoteObject **out);
-/* Waits likewise, and appends the object's description. */
+/* Waits until no file that has been removed is still being uploaded. */
+Status uploads_await_removed(Ctx *ctx, BucketFiles *self);
+/* As upload_await, and appends the object's description. */
 Status upload_describe(Ctx *ctx, BucketFiles *self, const char *path, StrBuf *out);
 /* The size of the table of remote files on disk; 0: there is none, or it cannot be told. */
 uint64_t bucket_files_table_bytes(const char *dir);
@@ -61,6 +66,7 @@ uint64_t bucket_files_table_bytes(const char *dir);
 typedef struct BucketFilesStats {
     uint64_t files_count, remote_bytes, local_bytes;
 } BucketFilesStats;
+/* Without row files, which count towards neither quotas nor rebases. */
 BucketFilesStats bucket_files_stats(BucketFiles *self);
 /* Rises when a table file appears or goes. */
 uint64_t bucket_files_changes(const BucketFiles *self);

@@ -25,6 +25,7 @@ typedef struct Handle {
     struct Handle *next;
     Inode *inode;
     uint32_t flags;
+    bool is_row_file;
     _Atomic(RemoteObject *) object; /* the inode's, once `below` is gone */
     RwLock lock;                    /* guards `below` */
     File *below;
@@ -63,6 +64,7 @@ struct BucketFiles {
     Condition queued, uploaded;
     Inode *first_queued, *last_queued;
     uint64_t queued_bytes;
+    uint32_t removed_count;  /* of the queued inodes, those that have no name any more */
     _Atomic int64_t sent_ns; /* when an upload last got on by a block */
     bool is_uploading, drops_copies;
     char *failure; /* of the last upload; NULL: it has succeeded */
@@ -89,7 +91,7 @@ void name_bind_locked(BucketFiles *self, const char *path, Inode *inode);
 /* From now on the table has its names. REQUIRES: it has an object. */
 void inode_list_locked(BucketFiles *self, Inode *inode);
 
-/* upload.c: a file is complete, and is uploaded at once if it is large. */
+/* upload.c: a file is complete, and is uploaded at once if it is large and no row file. */
 void upload_note_finished_locked(BucketFiles *self, Inode *inode);
 /* Before a file is created. Returns an errno value. */
 int upload_await_room(BucketFiles *self);

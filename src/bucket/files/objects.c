@@ -142,6 +142,7 @@ void object_unref(void *arg)
     mutex_unlock(&cache->room->mutex);
     if (!is_last)
         return;
+    ranges_free(object->ranges);
     mem_free(object->blocks);
     mem_free(object->checksums);
     mem_free(object);
@@ -176,6 +177,19 @@ void cache_list_objects(BlockCache *cache, Scope *scope, ObjectIds *out, ObjectI
     for (uint32_t at = 0; strmap_next(cache->objects, &at, &key, &object);)
         array_push(scope, out, ((RemoteObject *)object)->id);
     *settled = cache->next_id;
+    mutex_unlock(&cache->room->mutex);
+}
+
+void cache_list_required_objects(BlockCache *cache, Scope *scope, ObjectIds *out)
+{
+    void *object;
+    Str key;
+
+    mutex_lock(&cache->room->mutex);
+    for (uint32_t at = 0; strmap_next(cache->objects, &at, &key, &object);) {
+        if (!((RemoteObject *)object)->is_disposable)
+            array_push(scope, out, ((RemoteObject *)object)->id);
+    }
     mutex_unlock(&cache->room->mutex);
 }
 

@@ -62,6 +62,7 @@ static void unbind_locked(BucketFiles *self, Name *name)
     if (inode->is_listed)
         put_entry(&self->unsynced, name->path, NULL);
     self->changes_count += inode->names == NULL;
+    self->removed_count += inode->names == NULL && inode->is_queued;
     mem_free(name);
     inode_settle_locked(inode);
 }
@@ -105,6 +106,7 @@ Status bucket_files_adopt(Ctx *ctx, BucketFiles *self, const char *path,
         return error_raise(ctx, E_DATA_CORRUPTED, "the object of file \"%s\" is described wrongly",
                            path);
     mutex_lock(&self->mutex);
+    object->is_disposable = bucket_files_is_row_file(path);
     name_bind_locked(self, path, inode_new(object, object->bytes));
     mutex_unlock(&self->mutex);
     return OK;

@@ -33,7 +33,8 @@ static void enqueue_locked(BucketFiles *self, Inode *inode)
 
 void upload_note_finished_locked(BucketFiles *self, Inode *inode)
 {
-    if (inode->bytes >= EAGER_BYTES_MIN)
+    if (inode->bytes >= EAGER_BYTES_MIN && inode->names &&
+        !bucket_files_is_row_file(inode->names->path))
         enqueue_locked(self, inode);
 }
 
@@ -106,6 +107,17 @@ done:
         inode->users--;
         inode_settle_locked(inode);
     }
+    mutex_unlock(&self->mutex);
+    return st;
+}
+
+Status uploads_await_removed(Ctx *ctx, BucketFiles *self)
+{
+    Status st = OK;
+
+    mutex_lock(&self->mutex);
+    while (self->removed_count && (st = ctx_check_cancel(ctx)) == OK)
+        condition_wait_until(&self->uploaded, &self->mutex, clock_mono_ns() + FILE_WAIT_POLL_NS);
     mutex_unlock(&self->mutex);
     return st;
 }
@@ -246,6 +258,7 @@ static void run_uploader(void *arg)
              condition_wait_until(&self->uploaded, &self->mutex, end_ns);) {
         }
         self->queued_bytes -= inode->bytes;
+        self->removed_count -= inode->names == NULL;
         inode->is_queued = false;
         upload_note_finished_locked(self, inode);
         inode->users--;

@@ -86,7 +86,8 @@ static Objects start_downloads(Scope *scope, const Bucket *bucket, const Image *
         if (!object)
             continue;
         scope_defer(scope, object_unref, object);
-        if (strmap_get(known, object_id_key(&file->id)) || object->bytes > room)
+        if (strmap_get(known, object_id_key(&file->id)) || object->bytes > room ||
+            bucket_files_is_row_file(image->files.data[i].path))
             continue;
         room -= object->bytes;
         array_push(scope, &wanted, object);

@@ -78,6 +78,7 @@ typedef enum RowFileState {
 typedef struct RowFile {
     _Atomic(RowFileState) state;
     _Atomic bool was_read;       /* since `read_ns` */
+    _Atomic bool is_remote;      /* it is in the object store, or on its way there */
     int64_t read_ns;             /* the keeper's */
     _Atomic int64_t retry_ns;    /* after a failed build */
     _Atomic uint64_t page_reads; /* that it would have saved */

@@ -3,7 +3,8 @@
 // Decides which column files have row files. Readers only mark a file as wanted or damaged. The
 // keeper's thread finds such files in the manifest, and builds or removes their row files within
 // the node's limit. It needs no catalog, so it works alike on leaders, replicas and shards. The
-// thread starts with the first row file or the first request for one.
+// thread starts with the first row file or the first request for one. Whoever owns a branch of an
+// object store uploads its row files, and the limit bounds only those that stay on the disk.
 #include "storage/rowfile/row_file_int.h"
 
 #include "base/memory.h"
@@ -12,6 +13,7 @@
 #include "os/host.h"
 #include "os/incident.h"
 #include "os/resources.h"
+#include "storage/format.h"
 #include "storage/storage_core.h"
 
 #define DRAFT_SUFFIX       ".new"
@@ -45,6 +47,31 @@ char *row_file_path(Scope *scope, const RosFile *file)
                         (unsigned long long)file->id);
 }
 
+const RemoteFiles *row_file_remote_files(const RosFile *file)
+{
+    return file->store->keeper ? file->store->keeper->storage->options.remote : NULL;
+}
+
+bool row_file_lacks_local_copy(const RosFile *file)
+{
+    if (!row_file_remote_files(file))
+        return false;
+    Scope *scope = scope_open(NULL, "path");
+    bool exists = true;
+    (void)files_os()->ops->exists(files_os(), row_file_path(scope, file), &exists);
+    scope_close(scope);
+    return !exists;
+}
+
+/* Until an upgrade is finalized, other nodes may refuse a checkpoint that names a row file. */
+static bool uploads_row_files(const RowFileKeeper *self)
+{
+    const RemoteFiles *remote = self->storage->options.remote;
+
+    return remote && storage_has_current_format(self->storage) && remote->can_upload(remote->files);
+}
+
+/* `is_remote` changes only while the row file has no bytes. */
 static void set_bytes(RosFile *file, uint64_t bytes)
 {
     uint64_t change = bytes - atomic_exchange(&file->row_file.bytes, bytes);
@@ -52,7 +79,8 @@ static void set_bytes(RosFile *file, uint64_t bytes)
     if (change == 0)
         return;
     atomic_fetch_add(&file->store->counters.row_file_bytes, change);
-    atomic_fetch_add(storage_node_row_file_bytes(file->store->keeper->storage), change);
+    if (!file->row_file.is_remote)
+        atomic_fetch_add(storage_node_row_file_bytes(file->store->keeper->storage), change);
 }
 
 /* --- removal -------------------------------------------------------------------------------- */
@@ -90,6 +118,19 @@ static void remove_row_file(RosFile *file)
     set_bytes(file, 0);
     row_file->page_reads = 0;
     row_file->state = ROW_FILE_ABSENT;
+}
+
+static void wake(RowFileKeeper *self);
+
+/* Stops new readers, and has the thread remove it. False if there is none, or it is going. */
+static bool condemn(RosFile *file)
+{
+    RowFileState stored = ROW_FILE_STORED;
+
+    if (!atomic_compare_exchange_strong(&file->row_file.state, &stored, ROW_FILE_DAMAGED))
+        return false;
+    wake(file->store->keeper);
+    return true;
 }
 
 void row_file_close(RosFile *file)
@@ -140,12 +181,46 @@ done:
     return st;
 }
 
+/* Those of files that only old snapshots have are found missing by their next reader. */
+Status row_files_discard_remote(Ctx *ctx, Storage *storage)
+{
+    if (!storage->options.remote)
+        return OK;
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "row files");
+    const RosStore *store = &storage->ros;
+    char **names;
+    uint32_t count;
+
+    TRY(files_list(ctx, scope, store->files, store->dir, &names, &count));
+    for (uint32_t i = 0; i < count; i++) {
+        if (str_is(str_from(strrchr(names[i], '.')), ROW_FILE_SUFFIX))
+            (void)store->files->ops->unlink(store->files,
+                                            scope_printf(scope, "%s/%s", store->dir, names[i]));
+    }
+    Manifest *manifest = storage_manifest(storage);
+    for (uint32_t i = 0; i < manifest->tables_count; i++) {
+        const RosTable *table = manifest->tables[i];
+
+        for (uint32_t j = 0; j < table->segments_count; j++) {
+            if (table->segments[j].file)
+                (void)condemn(table->segments[j].file);
+        }
+    }
+    manifest_unref(manifest);
+done:
+    scope_close(scope);
+    return st;
+}
+
 /* --- space ---------------------------------------------------------------------------------- */
 
 static uint64_t limit_bytes(const RowFileKeeper *self, DiskSpace disk)
 {
     const StorageOptions *options = &self->storage->options;
 
+    if (options->row_file_limit != 0 && uploads_row_files(self))
+        return INT64_MAX;
     if (options->row_file_limit >= 0)
         return (uint64_t)options->row_file_limit;
     uint64_t share = disk.total_bytes / VOLUME_SHARE;
@@ -208,7 +283,7 @@ static int64_t hold_best(RowFileKeeper *self, FileScore score)
 
 static int64_t score_idle_ns(RosFile *file, int64_t now_ns)
 {
-    if (!row_file_exists(file))
+    if (!row_file_exists(file) || row_file_lacks_local_copy(file))
         return 0;
     if (atomic_exchange(&file->row_file.was_read, false))
         file->row_file.read_ns = now_ns;
@@ -251,11 +326,22 @@ static Status write_draft(Ctx *ctx, const RowFileKeeper *self, RowFileWrite *spe
     scope_set_pool(scope, storage_pool(self->storage));
     TRY(file_open(ctx, files, draft, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &spec->to));
     TRY(row_file_write(ctx, scope, spec, bytes));
+    file_close(spec->to); /* an upload may begin as soon as it has its name */
+    spec->to = NULL;
     TRY(files_rename(ctx, files, draft, path));
 done:
     file_close(spec->to);
     scope_close(scope);
     return st;
+}
+
+static void upload(const RowFileKeeper *self, const RosFile *file)
+{
+    const RemoteFiles *remote = self->storage->options.remote;
+    Scope *scope = scope_open(NULL, "path");
+
+    remote->upload(remote->files, row_file_path(scope, file));
+    scope_close(scope);
 }
 
 /* A failure is no error for anybody: lookups go on reading the column file. */
@@ -272,6 +358,9 @@ static void build(RowFileKeeper *self, RosFile *file, bool yields)
     ctx_free(&ctx);
     row_file->page_reads = 0;
     if (st == OK) {
+        row_file->is_remote = uploads_row_files(self);
+        if (row_file->is_remote)
+            upload(self, file);
         set_bytes(file, bytes);
         row_file->read_ns = clock_mono_ns();
         row_file->state = ROW_FILE_STORED;
@@ -308,15 +397,12 @@ void row_file_note_page_read(RosFile *file)
 
 void row_file_note_damage(const Ctx *ctx, RosFile *file)
 {
-    RowFileState stored = ROW_FILE_STORED;
-
-    if (!atomic_compare_exchange_strong(&file->row_file.state, &stored, ROW_FILE_DAMAGED))
-        return; /* it is being removed */
+    if (!condemn(file))
+        return;
     Scope *scope = scope_open(NULL, "path");
     incident_note(INCIDENT_NOTICE, row_file_path(scope, file),
                   scope_printf(scope, "%s; it will be built again", ctx->error.message));
     scope_close(scope);
-    wake(file->store->keeper);
 }
 
 /* --- the thread ----------------------------------------------------------------------------- */
@@ -385,12 +471,16 @@ bool row_file_adopt(Scope *scope, RosStore *store, const char *name, const StrMa
     uint64_t bytes = 0;
     Ctx ctx = {0};
 
-    bool is_row_file = file && strcmp(path, row_file_path(scope, file)) == 0 &&
-                       file_open(&ctx, store->files, path, FILE_READ, &opened) == OK &&
+    /* It is not opened through the encryption, which would read from the object store. */
+    const Storage *storage = store->keeper->storage;
+    bool is_row_file = file && storage->options.row_file_limit != 0 &&
+                       strcmp(path, row_file_path(scope, file)) == 0 &&
+                       file_open(&ctx, storage->raw_files, path, FILE_READ, &opened) == OK &&
                        file_size(&ctx, opened, &bytes) == OK && bytes > 0;
     file_close(opened);
     ctx_free(&ctx);
     if (is_row_file) { /* its first reader checks it */
+        file->row_file.is_remote = row_file_lacks_local_copy(file);
         set_bytes(file, bytes);
         file->row_file.read_ns = clock_mono_ns();
         file->row_file.state = ROW_FILE_STORED;

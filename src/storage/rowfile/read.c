@@ -89,7 +89,7 @@ static Status load_footer(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
     Str dictionary =
         str_make((const char *)bytes + fixed_bytes, trailer.footer_bytes - fixed_bytes);
     TRY(dictionary_unpacker_new(ctx, scope, dictionary, &footer->unpacker));
-    *out = (Chunk){.values = footer};
+    *out = (Chunk){.values = footer, .is_costly = self->file->row_file.is_remote};
 done:
     return st;
 }
@@ -135,7 +135,7 @@ static Status load_directory(Ctx *ctx, void *arg, Scope *scope, Chunk *out)
         !parse_directory(str_make(bytes, place->bytes), self->file->groups[self->group].rows_count,
                          directory))
         return damaged(ctx, self->footer->file, "directory");
-    *out = (Chunk){.values = directory};
+    *out = (Chunk){.values = directory, .is_costly = self->file->row_file.is_remote};
 done:
     return st;
 }
@@ -169,6 +169,8 @@ static Status end_reading(Ctx *ctx, Reader *self, Status st)
             column_cache_unpin(self->pins[i]);
     }
     if (st != E_DATA_CORRUPTED && st != E_UNDEFINED_FILE && st != E_IO)
+        return st;
+    if (st == E_IO && row_file_lacks_local_copy(self->file)) /* the object store has failed */
         return st;
     row_file_note_damage(ctx, self->file);
     error_clear(ctx);

@@ -37,6 +37,21 @@ Status row_file_find_range(Ctx *ctx, RosFile *file, const KeyRange *range, uint3
 Status row_file_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows,
                      bool *is_answered);
 
+/* --- overlap.c -------------------------------------------------------------------------------- */
+
+typedef struct RowSearch {
+    RosFile *file; /* NULL: it is skipped */
+    uint32_t group;
+    Str key;
+    RowFound found;
+} RowSearch;
+
+/* Whether this thread gains by row_files_find_together: the file's storage has an object store,
+   and the thread may wait for it. */
+bool row_file_can_overlap(const RosFile *file);
+/* As row_file_find for each, but the requests to the store are in flight together. */
+Status row_files_find_together(Ctx *ctx, Scope *scope, RowSearch *searches, uint32_t count);
+
 /* --- keeper.c --------------------------------------------------------------------------------- */
 
 typedef struct RowFileKeeper RowFileKeeper;
@@ -61,6 +76,8 @@ void row_file_build_now(RosFile *file);
 bool row_file_adopt(Scope *scope, RosStore *store, const char *name, const StrMap *named);
 /* Removes the row files, finished or not, whose column files are gone. */
 Status row_files_remove_orphans(Ctx *ctx, const RosStore *store);
+/* With an object store, removes all row files. Lookups then have them built again. */
+Status row_files_discard_remote(Ctx *ctx, struct Storage *storage);
 /* With the column file's last reference. */
 void row_file_close(RosFile *file);
 

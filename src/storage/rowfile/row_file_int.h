@@ -18,9 +18,9 @@
 #define DBASPOT_STORAGE_ROWFILE_ROW_FILE_INT_H
 
 #include "base/crc32c.h"
+#include "storage/remote_files.h"
 #include "storage/rowfile/row_file.h"
 
-#define ROW_FILE_SUFFIX  ".rows"
 #define ROW_FILE_VERSION 1u
 #define PAGE_BYTES       4096u
 #define BLOCK_BYTES_MAX  (8 * PAGE_BYTES)
@@ -83,6 +83,10 @@ static inline uint32_t block_checksum(const RosFile *file, uint32_t page, Str bl
 
 /* keeper.c */
 char *row_file_path(Scope *scope, const RosFile *file);
+/* NULL without an object store. */
+const RemoteFiles *row_file_remote_files(const RosFile *file);
+/* True if only the object store has it. */
+bool row_file_lacks_local_copy(const RosFile *file);
 /* A reader has failed with the error in `ctx`. The keeper removes the row file. */
 void row_file_note_damage(const Ctx *ctx, RosFile *file);
 

@@ -34,6 +34,7 @@ typedef struct Fetch {
     uint32_t rows_count;
     Wanted *wanted;
     uint32_t wanted_count;
+    RowSearch *searches; /* parallel to `wanted`; NULL unless their row files were read together */
 } Fetch;
 
 /* --- finding -------------------------------------------------------------------------------- */
@@ -161,13 +162,18 @@ static Status get_from_row_file(Ctx *ctx, Fetch *fetch, Wanted *run, uint32_t co
     RowFound stored;
 
     *served = 0;
-    if (!table_prefers_row_file(run->file, run->group, fetch->codec, count))
+    const RowSearch *searches = fetch->searches ? &fetch->searches[run - fetch->wanted] : NULL;
+    if (searches ? !searches->file
+                 : !table_prefers_row_file(run->file, run->group, fetch->codec, count))
         goto done;
     for (; *served < count; ++*served) {
         Wanted *wanted = &run[*served];
 
-        TRY(row_file_find(ctx, fetch->scope, run->file, run->group, fetch->keys[wanted->key],
-                          &stored));
+        if (searches)
+            stored = searches[*served].found;
+        else
+            TRY(row_file_find(ctx, fetch->scope, run->file, run->group, fetch->keys[wanted->key],
+                              &stored));
         if (!stored.is_answered)
             break;
         wanted->row = UINT32_MAX;
@@ -177,6 +183,26 @@ static Status get_from_row_file(Ctx *ctx, Fetch *fetch, Wanted *run, uint32_t co
     }
 done:
     return st;
+}
+
+/* Reads the rows that row files serve with overlapping requests to the object store. */
+static Status search_row_files(Ctx *ctx, Fetch *fetch)
+{
+    for (uint32_t i = 0, run; i < fetch->wanted_count; i += run) {
+        const Wanted *first = &fetch->wanted[i];
+
+        run = run_of(fetch, i);
+        if (!table_prefers_row_file(first->file, first->group, fetch->codec, run))
+            continue;
+        if (!fetch->searches)
+            fetch->searches = scope_new_array(fetch->scope, RowSearch, fetch->wanted_count);
+        for (uint32_t k = 0; k < run; k++)
+            fetch->searches[i + k] = (RowSearch){
+                .file = first->file, .group = first->group, .key = fetch->keys[first[k].key]};
+    }
+    if (!fetch->searches)
+        return OK;
+    return row_files_find_together(ctx, fetch->scope, fetch->searches, fetch->wanted_count);
 }
 
 /* Sets found[], and gathers where the rows are. */
@@ -203,6 +229,8 @@ static Status find_all(Ctx *ctx, const Snapshot *snapshot, RelationId relation, 
         fetch->wanted_count += !fetch->found[i] && wanted->file && wanted->group != UINT32_MAX;
     }
     sort_wanted(fetch);
+    if (fetch->wanted_count > 1 && row_file_can_overlap(fetch->wanted[0].file))
+        TRY(search_row_files(ctx, fetch));
     uint32_t above_count = fetch->rows_count;
     for (uint32_t i = 0, run, served; i < fetch->wanted_count; i += run) {
         run = run_of(fetch, i);

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Small reads at random places of an object, as lookups make in a row file. A cached block serves
+// them. Otherwise the reader's own thread requests only its bytes, and the block is fetched in the
+// background once it has proved worth a place in the cache. An event loop never sends a request: it
+// reads only a directory on a local disk, and only from the page cache. See cache.h.
+#include "bucket/files/cache_int.h"
+
+#include "base/memory.h"
+#include "os/file_wait.h"
+
+#include <errno.h>
+
+/* A block enters a cache that has room after so many misses. */
+#define MISSES_FOR_ROOM   4u
+/* It enters a full one after so many during which the next victim was not read. Uniform reads
+   practically never get there, so they evict nothing. */
+#define MISSES_FOR_VICTIM 32u
+#define RECENT_BYTES_MAX  ((size_t)9 << 10)
+
+typedef struct Misses {
+    uint64_t first_tick;
+    uint32_t count;
+} Misses;
+
+typedef struct Ranges {
+    _Atomic(File *) file;  /* the object itself, in a store on a local disk */
+    _Atomic bool is_tried; /* somebody has tried to open that */
+    /* The last range that was requested. An index probe reads its range twice in a row. */
+    uint64_t recent_offset;
+    StrBuf recent;
+    Misses misses[]; /* by block */
+} Ranges;
+
+typedef struct Range {
+    void *out;
+    size_t bytes;
+    uint64_t offset;
+} Range;
+
+void ranges_free(Ranges *ranges)
+{
+    if (!ranges)
+        return;
+    file_close(ranges->file);
+    strbuf_free(&ranges->recent);
+    mem_free(ranges);
+}
+
+/* --- the cache ------------------------------------------------------------------------------ */
+
+static uint32_t block_of(uint64_t offset)
+{
+    return (uint32_t)(offset / OBJECT_BLOCK_BYTES);
+}
+
+/* A block from an earlier run counts, although it must be checked first. */
+static bool is_cached_locked(const RemoteObject *object, Range range)
+{
+    for (uint32_t i = block_of(range.offset); i <= block_of(range.offset + range.bytes - 1); i++) {
+        const Block *block = block_find_locked(object, i);
+
+        if (!block || (block->state != BLOCK_READY && !block->is_on_disk))
+            return false;
+    }
+    return true;
+}
+
+/* ENODATA: the store must be asked. */
+static int read_cached_locked(RemoteObject *object, Range range, size_t *done)
+{
+    const Ranges *ranges = object->ranges;
+
+    if (ranges->recent_offset == range.offset && ranges->recent.len == range.bytes) {
+        memcpy(range.out, ranges->recent.ptr, range.bytes);
+        *done = range.bytes;
+        object->cache->room->hits++;
+        return 0;
+    }
+    if (!is_cached_locked(object, range))
+        return ENODATA;
+    Block *block = block_want_locked(object, block_of(range.offset), true);
+    int error =
+        block ? block_read_locked(block, range.out, range.bytes, range.offset, done) : ENODATA;
+    return !error || error == EINPROGRESS || error == ECANCELED ? error : ENODATA;
+}
+
+/* Blocks are admitted one at a time, since the victim is known only after the last has entered. */
+static void consider_block_locked(RemoteObject *object, uint32_t index)
+{
+    const BlockCache *cache = object->cache;
+    CacheRoom *room = cache->room;
+    Misses *misses = &object->ranges->misses[index];
+    bool has_room = room->probation.bytes + room->proven.bytes + OBJECT_BLOCK_BYTES <= room->limit;
+    const Block *victim = has_room ? NULL : block_next_victim_locked(room, OBJECT_BLOCK_BYTES);
+
+    if (!has_room && (!victim || victim->used_tick >= misses->first_tick))
+        misses->count = 0;
+    room->ticks++;
+    if (misses->count++ == 0)
+        misses->first_tick = room->ticks;
+    bool is_fetching = cache->queued_count > 0 || cache->idle_count < cache->fetchers_count;
+    if (is_fetching || misses->count < (has_room ? MISSES_FOR_ROOM : MISSES_FOR_VICTIM))
+        return;
+    misses->count = 0;
+    (void)block_want_locked(object, index, false);
+}
+
+static void note_miss(RemoteObject *object, Range range)
+{
+    BlockCache *cache = object->cache;
+    Ranges *ranges = object->ranges;
+
+    if (cache->options.on_miss)
+        cache->options.on_miss();
+    mutex_lock(&cache->room->mutex);
+    cache->room->misses++;
+    if (range.bytes <= RECENT_BYTES_MAX) {
+        ranges->recent_offset = range.offset;
+        strbuf_clear(&ranges->recent);
+        strbuf_append(&ranges->recent, range.out, range.bytes);
+    }
+    consider_block_locked(object, block_of(range.offset));
+    mutex_unlock(&cache->room->mutex);
+}
+
+/* --- the store ------------------------------------------------------------------------------ */
+
+/* ENODATA: a request must tell what is wrong. */
+static int read_local(const RemoteObject *object, File *file, Range range)
+{
+    for (size_t total = 0, got; total < range.bytes; total += got) {
+        int error = file->files->ops->read(file, (char *)range.out + total, range.bytes - total,
+                                           range.offset + total, &got);
+
+        if (error == EINPROGRESS || error == ECANCELED)
+            return error;
+        if (error || got == 0)
+            return ENODATA;
+    }
+    stores_count_read(object->cache->options.stores, range.bytes);
+    return 0;
+}
+
+static int request(const RemoteObject *object, const char *key, Range range)
+{
+    BlockCache *cache = object->cache;
+    Ctx ctx = {.cancel = file_wait.cancel ? (_Atomic bool *)file_wait.cancel : &cache->is_halted};
+    Scope *scope = scope_open(NULL, "range");
+    StrBuf buffer = {0};
+    Store *store;
+    int error = 0;
+
+    file_waiters_add(1);
+    Status st = stores_borrow(&ctx, scope, cache->options.stores, &store);
+    if (st == OK)
+        st = store->ops->get(&ctx, store, key, range.offset, range.bytes, &buffer);
+    file_waiters_add(-1);
+    if (st == E_UNDEFINED_FILE)
+        error = ENOENT;
+    else if (st == E_QUERY_CANCELED)
+        error = ECANCELED;
+    else if (st != OK)
+        error = file_wait_fail(ctx.error.message);
+    else if (buffer.len != range.bytes)
+        error = EBADMSG;
+    else
+        memcpy(range.out, buffer.ptr, range.bytes);
+    strbuf_free(&buffer);
+    scope_close(scope);
+    ctx_free(&ctx);
+    return error;
+}
+
+static int read_store(const RemoteObject *object, Range range)
+{
+    Ranges *ranges = object->ranges;
+    File *file = ranges->file;
+    int error = file ? read_local(object, file, range) : ENODATA;
+
+    if (error != ENODATA || (error = file_wait_check()) != 0)
+        return error;
+    if (object->cache->is_halted)
+        return file_wait_fail("the database is being closed");
+    StoreKey key = key_of_object(FOLDER_OBJECTS, object->id, "");
+    error = request(object, key.text, range);
+    if (!error && !atomic_exchange(&ranges->is_tried, true))
+        ranges->file = stores_open_local(object->cache->options.stores, key.text);
+    return error;
+}
+
+int object_read_range(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done)
+{
+    Mutex *mutex = &object->cache->room->mutex;
+
+    *done = 0;
+    if (offset >= object->bytes || bytes == 0)
+        return 0;
+    Range range = {out, MIN(bytes, object->bytes - offset), offset};
+    mutex_lock(mutex);
+    if (!object->ranges)
+        object->ranges = mem_alloc_zero(sizeof(Ranges) + object->blocks_count * sizeof(Misses));
+    int error = read_cached_locked(object, range, done);
+    mutex_unlock(mutex);
+    if (error != ENODATA)
+        return error;
+    error = read_store(object, range);
+    if (error)
+        return error;
+    note_miss(object, range);
+    *done = range.bytes;
+    return 0;
+}
