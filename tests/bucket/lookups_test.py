@@ -9,7 +9,7 @@ import os
 import time
 
 from large_items import (CACHED, ITEMS, REQUEST_BYTES, SMALL, await_row_files, chance, cost, expect_one_request_each, items,
-                         lacks_row_files, local_row_files, look_up)
+                         lacks_row_files, local_row_files, look_up, md5)
 from stores import case, equal, expect, kill, sql, status, wait_for, wire
 
 
@@ -76,6 +76,30 @@ def test_only_blocks_that_earn_it_enter_the_cache(site):
     for hot in range(1000, 3000), range(20000, 22000), range(40000, 42000), range(52000, 54000):
         wait_for(lambda hot=hot: cost(server, lambda: look_up(server, 500, hot))[1] < 100000, "hot blocks to enter")
     expect(int(status(server, "cache_bytes")) <= 4 << 20, "the cache has outgrown its size")
+
+
+@case
+def test_the_row_store_is_read_by_ranges_and_scanned_by_blocks(site):
+    server = site.open("a")
+    sql(server, "CREATE TABLE t (id int PRIMARY KEY, data text) WITH (tier = 'rows')",
+        "INSERT INTO t SELECT i, (SELECT string_agg(md5((i * 16 + k)::text), '') FROM generate_series(0, 15) k)"
+        " FROM generate_series(1, 80000) i")
+    server.stop()
+    server = site.open("empty", "--memory-limit", "48MB", "--object-store-cache-size", "4MB")
+
+    def scan():
+        equal(sql(server, "SELECT sum(length(data)) FROM t"), [[str(80000 * 512)]])
+
+    def look_up_rows():
+        keys = chance.sample(range(1, 80001), 1000)
+        found = sql(server, ";".join(f"SELECT left(data, 32) FROM t WHERE id = {key}" for key in keys))
+        equal(found, [[md5(key * 16)] for key in keys])
+
+    requests, downloaded, _ = cost(server, scan)
+    expect(downloaded > 10 << 20 and requests < downloaded / 50000, f"a scan makes {requests} requests for {downloaded} bytes")
+    look_up_rows()
+    requests, downloaded, _ = cost(server, look_up_rows)
+    expect(300 < requests < 2000 and downloaded < 12 << 20, f"lookups make {requests} requests for {downloaded} bytes")
 
 
 @case

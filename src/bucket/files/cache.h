@@ -28,7 +28,7 @@ typedef struct RemoteObject {
     /* Guarded by the room's mutex. */
     struct Block **blocks; /* NULL before the first */
     uint32_t next_miss, ahead;
-    struct Ranges *ranges; /* NULL before the first object_read_range */
+    struct Ranges *ranges; /* NULL before the first small read */
 } RemoteObject;
 
 typedef struct BlockCacheOptions {
@@ -74,6 +74,10 @@ int object_read(RemoteObject *object, void *out, size_t bytes, uint64_t offset, 
 /* The same, but a miss requests only these bytes. The caller verifies them, since the object's
    checksums cover whole blocks. ENOENT if the store lacks the object, EBADMSG if that is cut. */
 int object_read_range(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done);
+/* For a file of RocksDB, which verifies what it reads: as object_read, but a lookup that misses a
+   full cache requests only its bytes. */
+int object_read_row_store(RemoteObject *object, void *out, size_t bytes, uint64_t offset,
+                          size_t *done);
 /* Drops its cached blocks that are damaged, and compares the others with the store. If they differ
    there, it is uploaded again. E_DATA_CORRUPTED if neither has a sound copy. `path` names it. */
 Status object_mend(Ctx *ctx, RemoteObject *object, const char *path);

@@ -67,6 +67,13 @@ char *path_of_name(const BucketFiles *self, const char *name)
 
 /* --- handles -------------------------------------------------------------------------------- */
 
+static ObjectRead reader_of(const char *name)
+{
+    if (bucket_files_is_row_file(name))
+        return object_read_range;
+    return has_suffix(name, ".sst") ? object_read_row_store : object_read;
+}
+
 static int open_locked(BucketFiles *self, const char *path, const char *name, uint32_t flags,
                        File **out)
 {
@@ -87,7 +94,7 @@ static int open_locked(BucketFiles *self, const char *path, const char *name, ui
                        .next = inode->handles,
                        .inode = inode,
                        .flags = flags,
-                       .is_row_file = bucket_files_is_row_file(name),
+                       .read_object = reader_of(name),
                        .object = below ? NULL : inode->object,
                        .below = below};
     rwlock_init(&handle->lock);
@@ -183,9 +190,7 @@ static int read_file(File *file, void *out, size_t bytes, uint64_t offset, size_
 
     if (below)
         return leave_local(file, os()->read(below, out, bytes, offset, done));
-    if (handle->is_row_file)
-        return object_read_range(handle->object, out, bytes, offset, done);
-    return object_read(handle->object, out, bytes, offset, done);
+    return handle->read_object(handle->object, out, bytes, offset, done);
 }
 
 static int file_bytes(File *file, uint64_t *out)

@@ -13,6 +13,8 @@
 #define NAME_SIZE       192u
 
 typedef struct Inode Inode;
+typedef int (*ObjectRead)(RemoteObject *object, void *out, size_t bytes, uint64_t offset,
+                          size_t *done);
 
 typedef struct Name {
     struct Name *next; /* of its inode */
@@ -25,7 +27,7 @@ typedef struct Handle {
     struct Handle *next;
     Inode *inode;
     uint32_t flags;
-    bool is_row_file;
+    ObjectRead read_object;         /* what suits its kind of file */
     _Atomic(RemoteObject *) object; /* the inode's, once `below` is gone */
     RwLock lock;                    /* guards `below` */
     File *below;

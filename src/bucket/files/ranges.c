@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Small reads at random places of an object, as lookups make in a row file. A cached block serves
-// them. Otherwise the reader's own thread requests only its bytes, and the block is fetched in the
-// background once it has proved worth a place in the cache. An event loop never sends a request: it
-// reads only a directory on a local disk, and only from the page cache. See cache.h.
+// Small reads at random places of an object, as lookups make in a row file or in the row store.
+// A cached block serves them. Otherwise the reader's own thread requests only its bytes, and the
+// block is fetched in the background once it has proved worth a place in the cache. An event loop
+// never sends a request: it reads only a directory on a local disk, and only from the page cache.
+// See cache.h.
 #include "bucket/files/cache_int.h"
 
 #include "base/memory.h"
@@ -16,11 +17,16 @@
 /* It enters a full one after so many during which the next victim was not read. Uniform reads
    practically never get there, so they evict nothing. */
 #define MISSES_FOR_VICTIM 32u
+/* A read of the row store is part of a scan if it is larger, or continues so many others. */
+#define LOOKUP_BYTES_MAX  ((size_t)32 << 10)
+#define SCAN_READS_MIN    3u
 #define RECENT_BYTES_MAX  ((size_t)9 << 10)
 
 typedef struct Misses {
     uint64_t first_tick;
     uint32_t count;
+    uint32_t run_count; /* of the reads in sequence that end at `run_end` */
+    uint64_t run_end;
 } Misses;
 
 typedef struct Ranges {
@@ -45,6 +51,12 @@ void ranges_free(Ranges *ranges)
     file_close(ranges->file);
     strbuf_free(&ranges->recent);
     mem_free(ranges);
+}
+
+static void prepare_locked(RemoteObject *object)
+{
+    if (!object->ranges)
+        object->ranges = mem_alloc_zero(sizeof(Ranges) + object->blocks_count * sizeof(Misses));
 }
 
 /* --- the cache ------------------------------------------------------------------------------ */
@@ -85,13 +97,18 @@ static int read_cached_locked(RemoteObject *object, Range range, size_t *done)
     return !error || error == EINPROGRESS || error == ECANCELED ? error : ENODATA;
 }
 
+static bool has_room_locked(const CacheRoom *room)
+{
+    return room->probation.bytes + room->proven.bytes + OBJECT_BLOCK_BYTES <= room->limit;
+}
+
 /* Blocks are admitted one at a time, since the victim is known only after the last has entered. */
 static void consider_block_locked(RemoteObject *object, uint32_t index)
 {
     const BlockCache *cache = object->cache;
     CacheRoom *room = cache->room;
     Misses *misses = &object->ranges->misses[index];
-    bool has_room = room->probation.bytes + room->proven.bytes + OBJECT_BLOCK_BYTES <= room->limit;
+    bool has_room = has_room_locked(room);
     const Block *victim = has_room ? NULL : block_next_victim_locked(room, OBJECT_BLOCK_BYTES);
 
     if (!has_room && (!victim || victim->used_tick >= misses->first_tick))
@@ -106,7 +123,7 @@ static void consider_block_locked(RemoteObject *object, uint32_t index)
     (void)block_want_locked(object, index, false);
 }
 
-static void note_miss(RemoteObject *object, Range range)
+static void note_miss(RemoteObject *object, Range range, bool remembers)
 {
     BlockCache *cache = object->cache;
     Ranges *ranges = object->ranges;
@@ -115,7 +132,7 @@ static void note_miss(RemoteObject *object, Range range)
         cache->options.on_miss();
     mutex_lock(&cache->room->mutex);
     cache->room->misses++;
-    if (range.bytes <= RECENT_BYTES_MAX) {
+    if (remembers && range.bytes <= RECENT_BYTES_MAX) {
         ranges->recent_offset = range.offset;
         strbuf_clear(&ranges->recent);
         strbuf_append(&ranges->recent, range.out, range.bytes);
@@ -189,6 +206,8 @@ static int read_store(const RemoteObject *object, Range range)
     return error;
 }
 
+/* --- readers -------------------------------------------------------------------------------- */
+
 int object_read_range(RemoteObject *object, void *out, size_t bytes, uint64_t offset, size_t *done)
 {
     Mutex *mutex = &object->cache->room->mutex;
@@ -198,8 +217,7 @@ int object_read_range(RemoteObject *object, void *out, size_t bytes, uint64_t of
         return 0;
     Range range = {out, MIN(bytes, object->bytes - offset), offset};
     mutex_lock(mutex);
-    if (!object->ranges)
-        object->ranges = mem_alloc_zero(sizeof(Ranges) + object->blocks_count * sizeof(Misses));
+    prepare_locked(object);
     int error = read_cached_locked(object, range, done);
     mutex_unlock(mutex);
     if (error != ENODATA)
@@ -207,7 +225,56 @@ int object_read_range(RemoteObject *object, void *out, size_t bytes, uint64_t of
     error = read_store(object, range);
     if (error)
         return error;
-    note_miss(object, range);
+    note_miss(object, range, true);
     *done = range.bytes;
+    return 0;
+}
+
+/* Encrypted reads are widened to pages, so those of a scan may overlap. */
+static bool continues_scan_locked(RemoteObject *object, Range range)
+{
+    Misses *misses = &object->ranges->misses[block_of(range.offset)];
+    uint64_t end = range.offset + range.bytes;
+
+    if (range.offset > misses->run_end || end < misses->run_end)
+        misses->run_count = 0;
+    else if (end > misses->run_end)
+        misses->run_count++;
+    misses->run_end = end;
+    return misses->run_count >= SCAN_READS_MIN;
+}
+
+/* A read that reaches the end is of the footer or of a copy, which RocksDB does not verify. */
+static bool bypasses_cache(RemoteObject *object, Range range)
+{
+    CacheRoom *room = object->cache->room;
+
+    if (file_wait.is_patient || range.bytes == 0 || range.bytes > LOOKUP_BYTES_MAX ||
+        range.offset + range.bytes >= object->bytes)
+        return false;
+    mutex_lock(&room->mutex);
+    prepare_locked(object);
+    bool is_present = block_find_locked(object, block_of(range.offset)) &&
+                      block_find_locked(object, block_of(range.offset + range.bytes - 1));
+    bool bypasses = !is_present && !has_room_locked(room) && !continues_scan_locked(object, range);
+    mutex_unlock(&room->mutex);
+    return bypasses;
+}
+
+int object_read_row_store(RemoteObject *object, void *out, size_t bytes, uint64_t offset,
+                          size_t *done)
+{
+    Range range = {out, bytes, offset};
+
+    *done = 0;
+    if (!bypasses_cache(object, range))
+        return object_read(object, out, bytes, offset, done);
+    int error = read_store(object, range);
+    if (error == ENOENT || error == EBADMSG) /* that error names the object */
+        return object_read(object, out, bytes, offset, done);
+    if (error)
+        return error;
+    note_miss(object, range, false);
+    *done = bytes;
     return 0;
 }
