@@ -177,6 +177,9 @@ static Status bind_partition(void *plans, const Snapshot *snapshot, const LatePa
     ASSERT(active && active->scope);
     if (needs_new_snapshot(session, snapshot, table))
         return STATUS_RETRY;
+    Status st = delegation_admit_partition(session, table);
+    if (st != OK)
+        return st;
     array_push(active->scope, &active->late_tables, table);
     session_audit_plan(
         session, &(PlannedStatement){.tables = &table, .table_modes = &mode, .tables_count = 1});

@@ -176,8 +176,7 @@ void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t 
         .is_edge_user = is_edge && !session->options.background,
         .edge_table = is_edge ? session->nested.synced_table : 0,
         .is_applied = session->nested.applies_change && !frame,
-        /* With shards, the plan's tables decide which node may run it. */
-        .routes_late = !txn_manager_has_shards(session->node->txns),
+        .routes_late = true,
         .variables = frame && params_count == 0 ? frame->utility_variables : NULL,
         .trigger = frame ? frame->trigger : NULL,
     };

@@ -8,7 +8,7 @@ import functools
 import shutil
 import subprocess
 
-from sharded import MeteredServer, exchanges, expect, expect_equal, expect_error, wire
+from sharded import MeteredServer, begin_locally, exchanges, expect, expect_equal, expect_error, wire
 
 PARTS = 20
 TABLES = """
@@ -192,6 +192,41 @@ def test_queries_over_different_layouts_run_at_the_shards(server):
                 one.rows("ROLLBACK")
         for one in (whole, client):
             one.rows("DROP TABLE mixed")
+
+
+def test_an_insert_binds_only_the_partitions_of_its_rows(server):
+    """It locks those that it binds. A follower coordinates it, unless a partition is unsharded."""
+    locked = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND relation::regclass::text ~ '^many[0-9]+$'"
+    writes = {"INSERT INTO many SELECT k * 7, 1 FROM generate_series(1, 3) k": 3,
+              "INSERT INTO many VALUES ((SELECT 14), 5) ON CONFLICT (k) DO UPDATE SET n = many.n + excluded.n": 1,
+              "INSERT INTO many SELECT k + 1, n FROM many WHERE k = 14 ON CONFLICT DO NOTHING": 2}
+    leader, follower = server.cluster.roles()[:2]
+    with connect(server) as client:
+        client.rows("CREATE TABLE many (k int PRIMARY KEY, n int) PARTITION BY RANGE (k) WITH (shards = 3, replicas = 1);" + "".join(
+            f"CREATE TABLE many{i} PARTITION OF many FOR VALUES FROM ({5 * i}) TO ({5 * i + 5});" for i in range(100)))
+        client.rows("CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n := NEW.n + 100; RETURN NEW; END';"
+                    "CREATE TRIGGER bump BEFORE INSERT ON many4 FOR EACH ROW EXECUTE FUNCTION bump()")
+        rows = [["7", "1"], ["14", "6"], ["15", "6"], ["21", "101"]]
+        for text, count in writes.items():
+            client.rows(f"BEGIN; {text}")
+            expect_equal((text, client.value(locked)), (text, str(count)))
+            client.rows("COMMIT")
+        expect_equal(client.rows("TABLE many ORDER BY k; DELETE FROM many"), rows)
+        with wire.Client(follower, options="-c dbaspot.route_transactions=off") as far:
+            begin_locally(follower, far, "many0")
+            for text in writes:
+                far.rows(text)
+            expect_equal(far.value("SELECT dbaspot_cluster_node()"), follower.id())
+            expect_equal(far.rows("COMMIT; TABLE many ORDER BY k"), rows)
+            expect_error(far, "INSERT INTO many SELECT generate_series(499, 500)", "23514")
+            client.rows("CREATE TABLE many100 (LIKE many); ALTER TABLE many ATTACH PARTITION many100 FOR VALUES FROM (500) TO (505)")
+            for first, text in ((499, "INSERT INTO many SELECT generate_series(499, 500)"),
+                                (498, "WITH w AS (INSERT INTO many SELECT generate_series(498, 501, 3)) SELECT")):
+                begin_locally(follower, far, "many0")
+                far.rows(text)
+                expect_equal(far.value("SELECT dbaspot_cluster_node()"), leader.id())
+                expect_equal(far.value(f"COMMIT; SELECT count(*) FROM many WHERE k IN ({first}, 999 - {first})"), "2")
+        client.rows("DROP TABLE many")
 
 
 def test_a_dump_keeps_the_options(server):

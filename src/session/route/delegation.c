@@ -17,6 +17,7 @@
 #include "session/route/cursors.h"
 #include "session/route/move.h"
 #include "session/session_concurrency.h"
+#include "sql/plan/partition.h"
 #include "sql/plan/traits.h"
 #include "txn/remote.h"
 #include "txn/replica.h"
@@ -56,6 +57,25 @@ static bool is_partitioned(const Catalog *catalog, const Table *table)
     return has_key;
 }
 
+static bool suits_table(const Session *session, const Table *table, TableLock mode)
+{
+    return (mode < TABLE_ROW_EXCLUSIVE || suits_writing(session, table)) &&
+           (relation_is_sharded(table->relation_id) ||
+            (mode == TABLE_ACCESS_SHARE && table_layout(table->options).is_reference) ||
+            is_partitioned(session->catalog, table));
+}
+
+/* Partitions that are bound late are checked one by one as they get rows. If any is unsharded, the
+   statement might have to start again on the leader, so it begins there. */
+static bool suits_late_partitions(const Session *session, const Plan *plan)
+{
+    const PartitionRouting *routing =
+        plan && plan->kind == PLAN_MODIFY ? plan->modify.routing : NULL;
+
+    return !routing || !routing->root || !routing->root->is_late ||
+           table_is_distributed(session->catalog, plan->modify.table->object.oid);
+}
+
 bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
 {
     if (!plan->reads_only && tenancy_limits_storage(session)) /* the leader keeps the ledger */
@@ -64,15 +84,10 @@ bool delegation_suits_plan(const Session *session, const PlannedStatement *plan)
     bool suits = !plan->reads_outside && !traits.has_virtual_table && !traits.has_placed_builtin;
     for (uint32_t i = 0; suits && i < plan->tables_count; i++) {
         const Table *table = find_table(session->catalog, plan->tables[i]);
-        TableLock mode = plan->table_modes[i];
-        if (!table)
-            continue;
-        suits = (mode < TABLE_ROW_EXCLUSIVE || suits_writing(session, table)) &&
-                (relation_is_sharded(table->relation_id) ||
-                 (mode == TABLE_ACCESS_SHARE && table_layout(table->options).is_reference) ||
-                 is_partitioned(session->catalog, table));
+
+        suits = !table || suits_table(session, table, plan->table_modes[i]);
     }
-    return suits;
+    return suits && suits_late_partitions(session, plan->plan);
 }
 
 bool delegation_suits_cursors(const Session *session, const PlannedStatement *plan)
@@ -417,6 +432,17 @@ Status delegation_admit_consequence(Session *session, const PlannedStatement *pl
                    (delegation_suits_plan(session, plan) && delegation_suits_cursors(session, plan))
                ? OK
                : move_to_leader(session, &session->ctx);
+}
+
+Status delegation_admit_partition(Session *session, Oid partition)
+{
+    const Table *table = find_table(session->catalog, partition);
+
+    if (!session_coordinates(session))
+        return OK;
+    if (table && !suits_table(session, table, TABLE_ROW_EXCLUSIVE))
+        return move_to_leader(session, &session->ctx);
+    return txn_confirm_definitions(&session->ctx, session->txn);
 }
 
 Status delegation_enter_checks(Session *session)

@@ -42,6 +42,8 @@ Status delegation_end_call(Session *session, TxnSavepoint start, Status st);
 Status delegation_begin_nested(Session *session, const PlannedStatement *plan);
 /* Before a statement that a foreign key runs. */
 Status delegation_admit_consequence(Session *session, const PlannedStatement *plan);
+/* After a running statement has locked a partition that its plan does not name. */
+Status delegation_admit_partition(Session *session, Oid partition);
 /* Before and after txn_statement_begin for the deferred checks of a commit. */
 Status delegation_enter_checks(Session *session);
 Status delegation_begin_checks(Session *session);

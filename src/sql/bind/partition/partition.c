@@ -4,6 +4,7 @@
 // on the table that the statement names. See sql/plan/partition.h.
 #include "sql/bind/partition/partition.h"
 #include "catalog/row_stamp.h"
+#include "catalog/table_reach.h"
 #include "sql/plan/partition_survey.h"
 #include "sql/plan/recheck.h"
 
@@ -681,14 +682,16 @@ static Status add_query_leaves(Routing *r)
     return st;
 }
 
-/* An INSERT whose leaves cannot be bound late gets an outline instead, if that is allowed. */
+/* An INSERT whose leaves cannot be bound late gets an outline instead, if that is allowed. So does
+   one in a cluster with shards, where a plan that names its leaf can run on an event loop. */
 static Status add_insert_leaves(Routing *r, const Plan *source)
 {
     Binder *b = r->b;
     uint32_t leaves_max = eager_leaves_max(r, bind_source_values(source)->values.rows_count);
 
     r->known.values = source->kind == PLAN_VALUES ? source : NULL;
-    if (leaves_max != UINT32_MAX || !b->env->may_outline || b->survey == NULL)
+    if (!b->env->may_outline || b->survey == NULL ||
+        (leaves_max != UINT32_MAX && !catalog_has_shards(b->env->catalog)))
         return add_destinations(r, leaves_max);
     r->leaves_max = MANY_PARTITIONS - 1;
     Status st = add_leaves(r);
