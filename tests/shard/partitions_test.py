@@ -212,6 +212,9 @@ def test_an_insert_binds_only_the_partitions_of_its_rows(server):
             expect_equal((text, client.value(locked)), (text, str(count)))
             client.rows("COMMIT")
         expect_equal(client.rows("TABLE many ORDER BY k; DELETE FROM many"), rows)
+        client.rows("BEGIN; INSERT INTO many SELECT g % 2 * 5 + g / 2 % 5, 0 FROM generate_series(1, 300) g ON CONFLICT DO NOTHING")
+        expect_equal(client.value(locked), "100")  # bound late, its rows would not travel in batches
+        client.rows("ROLLBACK")
         with wire.Client(follower, options="-c dbaspot.route_transactions=off") as far:
             begin_locally(follower, far, "many0")
             for text in writes:

@@ -5,6 +5,7 @@
 #include "sql/bind/partition/partition.h"
 #include "catalog/row_stamp.h"
 #include "catalog/table_reach.h"
+#include "sql/bind/partition/surveyed.h"
 #include "sql/plan/partition_survey.h"
 #include "sql/plan/recheck.h"
 
@@ -682,12 +683,29 @@ static Status add_query_leaves(Routing *r)
     return st;
 }
 
+/* As eager_leaves_max, but unlimited where so many rows should travel to shards in batches. */
+static uint32_t eager_leaves_for(const Routing *r, uint32_t expected_count, double rows)
+{
+    const Catalog *catalog = r->b->env->catalog;
+    Oid table = r->root->table->object.oid;
+
+    if (rows > 1 && catalog_has_shards(catalog)) {
+        const PartitionMap *map = catalog_partition_map(catalog, r->b->scope, table);
+
+        if (rows > SHARDED_ROWS_PER_PARTITION * map->partitions.count &&
+            table_is_distributed(catalog, table))
+            return UINT32_MAX;
+    }
+    return eager_leaves_max(r, expected_count);
+}
+
 /* An INSERT whose leaves cannot be bound late gets an outline instead, if that is allowed. So does
    one in a cluster with shards, where a plan that names its leaf can run on an event loop. */
 static Status add_insert_leaves(Routing *r, const Plan *source)
 {
     Binder *b = r->b;
-    uint32_t leaves_max = eager_leaves_max(r, bind_source_values(source)->values.rows_count);
+    uint32_t rows_count = bind_source_values(source)->values.rows_count;
+    uint32_t leaves_max = eager_leaves_for(r, rows_count, rows_count);
 
     r->known.values = source->kind == PLAN_VALUES ? source : NULL;
     if (!b->env->may_outline || b->survey == NULL ||
@@ -747,8 +765,8 @@ Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *source)
         TRY(add_insert_leaves(&r, source));
     else
         TRY(add_query_leaves(&r));
-    if (routing->moves_rows)
-        TRY(add_destinations(&r, eager_leaves_max(&r, routing->leaves.count)));
+    if (routing->moves_rows) /* any number of them */
+        TRY(add_destinations(&r, eager_leaves_for(&r, routing->leaves.count, UINT32_MAX)));
     for (uint32_t i = 0; routing->moves_rows && i < routing->leaves.count; i++) {
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_DELETE));
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_INSERT));
