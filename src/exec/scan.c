@@ -10,6 +10,7 @@
 #include "exec/builders.h"
 #include "exec/demand/producer.h"
 #include "exec/fast_paths.h"
+#include "exec/fragment/filtered_scan.h"
 #include "exec/index/key_cursor.h"
 #include "exec/index/nearest.h"
 #include "exec/index/prefetch.h"
@@ -451,6 +452,8 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
                  (scan->branches.count || (scan->span_indexes && query->join_filters)))
             source = index_scan_new(query, self);
     }
+    if (relation_is_sharded(scan->table->relation_id))
+        source = filtered_scan_new(query, self, source);
     scan_count_usage(query, scan, scan->terms == NULL, 0);
     pipeline_add(query, source, to);
     return scan_check_indexes(query, scan);

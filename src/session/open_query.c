@@ -53,8 +53,8 @@ static bool may_pause_at_shards(const Session *session, const PlannedStatement *
 
     for (const OpenQuery *query = session->nested.open_queries; query; query = query->next)
         paused += query->reads_shards && !query->must_read_ahead;
-    return statement->reads_only && statement->plan->rows_estimate > SHARD_ROWS_AT_ONCE &&
-           paused < PAUSED_AT_SHARDS_MAX && !txn_manager_is_replica(session->node->txns);
+    return statement->plan->rows_estimate > SHARD_ROWS_AT_ONCE && paused < PAUSED_AT_SHARDS_MAX &&
+           !txn_manager_is_replica(session->node->txns);
 }
 
 /* A system view has no snapshot. */

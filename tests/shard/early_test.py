@@ -11,14 +11,19 @@ from sharded import MeteredServer, exchanges, expect, expect_equal, expect_error
 
 ROWS = 200_000
 TABLES = f"""
-    CREATE TABLE log (k int PRIMARY KEY, at int, kind int, parts int[]) {{0}};
-    INSERT INTO log SELECT g, nullif(g::bigint * 7919 % {ROWS} / 3, 5), g * 31 % 997, ARRAY[g::bigint * 7919 % 80000]
+    CREATE TABLE log (k int PRIMARY KEY, at int, kind int, parts int[], code int, note text) {{0}};
+    INSERT INTO log SELECT g, nullif(g::bigint * 7919 % {ROWS} / 3, 5), g * 31 % 997, ARRAY[g::bigint * 7919 % 80000],
+        g::bigint * 7919 % {ROWS}, CASE WHEN g % 50000 = 965 THEN repeat(md5(g::text), 3000) WHEN g % 7 > 0 THEN 'a note on row ' || g END
         FROM generate_series(1, {ROWS}) g;
-    CREATE INDEX ON log (at);
+    CREATE INDEX ON log (at); CREATE UNIQUE INDEX ON log (code);
     CREATE TABLE part (k int PRIMARY KEY, kind int) PARTITION BY RANGE (k) {{0}};
 """ + "".join(f"CREATE TABLE part{i} PARTITION OF part FOR VALUES FROM ({10000 * i}) TO ({10000 * i + 10000});" for i in range(8)) + """
     INSERT INTO part SELECT g, g % 101 FROM generate_series(0, 79999) g;
-    GRANT SELECT ON log TO reader; ALTER TABLE log ENABLE ROW LEVEL SECURITY; CREATE POLICY most ON log USING (k % 3 > 0)"""
+    CREATE TABLE kinds (kind int PRIMARY KEY, name text) {0}; INSERT INTO kinds SELECT g, 'kind ' || g FROM generate_series(0, 996) g;
+    CREATE TABLE members (who name, kind int, PRIMARY KEY (who, kind)) {0}; INSERT INTO members VALUES ('member', 5), ('member', 6);
+    GRANT SELECT, UPDATE ON log, kinds, members TO reader, member; ALTER TABLE log ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY most ON log TO reader USING (k % 3 > 0);
+    CREATE POLICY own ON log TO member USING (kind IN (SELECT kind FROM members WHERE who = current_user))"""
 RARE = "SELECT k FROM log WHERE kind = 5 ORDER BY k LIMIT 10"
 LIMITED = (
     RARE,
@@ -35,14 +40,27 @@ LIMITED = (
     "SELECT g, (SELECT k FROM log WHERE kind = g ORDER BY k LIMIT 1) FROM generate_series(1, 5) g",
     "SELECT k FROM part WHERE kind = 5 ORDER BY k DESC LIMIT 12",
     "SELECT l.k, p.kind FROM log l LEFT JOIN part p USING (k) WHERE l.kind = 5 ORDER BY l.k LIMIT 12",
+    "SELECT k, at, parts, md5(note), k / 7.0, ctid IS NULL FROM log WHERE kind = 5 ORDER BY k LIMIT 150 FOR UPDATE",
+    "SELECT at, k, note FROM log WHERE kind < 9 AND note LIKE '%1' ORDER BY at DESC, k DESC LIMIT 70",
+    "SELECT at FROM log WHERE at % 1000 = 7 ORDER BY at LIMIT 40",
+    "SELECT code FROM log WHERE code % 1000 = 7 ORDER BY code DESC LIMIT 40",
+    "SELECT code, k, note FROM log WHERE kind < 100 ORDER BY code DESC LIMIT 90",
+    "SELECT k FROM log WHERE (k < 3000 OR k > 190000) AND kind = 5 ORDER BY k DESC LIMIT 12",
+    "SELECT k FROM log WHERE kind = 5 AND 1 / (150000 - k) = 0 ORDER BY k LIMIT 9",
+    "SELECT k FROM log WHERE kind = 5 AND 1 / (k % 3) = 1 ORDER BY k LIMIT 9",
+    "SELECT k FROM log WHERE kind = 5 AND (k > 0 OR at = 1 / (SELECT 0)) ORDER BY k LIMIT 9",
+    "SELECT k, name FROM log JOIN kinds USING (kind) WHERE at % 500 = 1 ORDER BY k LIMIT 30",
+    "SELECT k FROM log WHERE kind IN (SELECT kind FROM members) AND k % 2 = 0 ORDER BY k LIMIT 30",
+    "SELECT sum(k), count(note) FROM log WHERE kind = 5 AND random() >= 0",
+    "SELECT g, (SELECT sum(k) FROM log WHERE kind = g AND random() >= 0) FROM generate_series(4, 6) g",
 )
 
 
 @functools.cache
 def load(server):
     with wire.Client(server) as client:
-        client.rows("CREATE ROLE reader; CREATE SCHEMA whole; GRANT USAGE ON SCHEMA whole TO reader; SET search_path = whole;"
-                    + TABLES.format(""))
+        client.rows("CREATE ROLE reader; CREATE ROLE member; CREATE SCHEMA whole; GRANT USAGE ON SCHEMA whole TO reader, member;"
+                    "SET search_path = whole;" + TABLES.format(""))
         client.rows("SET search_path = public;" + TABLES.format("WITH (shards = 3, replicas = 1)"))
         client.rows("ANALYZE")
     server.cluster.await_shards("count(DISTINCT leader) = 3")
@@ -63,28 +81,84 @@ def fragment_threads(server):
                for path in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm"))
 
 
-def test_each_shard_filters_and_stops_at_the_limit(server):
+def answer(client, text):
+    """The rows, or the SQLSTATE."""
+    messages = client.run(f"SAVEPOINT answer; {text}")
+    client.rows("ROLLBACK TO answer")
+    return wire.error_of(messages) or [message.body for message in messages if message.kind == "D"]
+
+
+def expect_calls(server, cases, setup="", may_scan=False):
+    """Each statement gives the unsharded table's rows in at most so many calls, without a full scan of `log`."""
+    scans = "SELECT seq_scan FROM pg_stat_xact_user_tables WHERE relid = 'log'::regclass"
+    with connect(server, "whole") as whole, connect(server) as client:
+        for text, most in cases.items():
+            for one in (whole, client):
+                one.rows(f"BEGIN; {setup}")
+            wanted, scanned, before = whole.rows(text), client.value(scans), server.cluster.row_calls()
+            expect(client.rows(text) == wanted, f"{text}: other rows")
+            calls = server.cluster.row_calls() - before
+            expect(calls <= most, f"{text}: {calls} calls")
+            expect(may_scan or client.value(scans) == scanned, f"{text}: a full scan")
+            for one in (whole, client):
+                one.rows("ROLLBACK")
+
+
+def test_the_shards_filter_an_ordered_scan(server):
+    """Without the filter, the rows would take several times the calls."""
+    cases = {
+        RARE: 2,
+        "SELECT k FROM log WHERE kind = 5 ORDER BY k LIMIT 60": 4,
+        "SELECT k FROM log WHERE kind = 5 ORDER BY k DESC LIMIT 1 FOR UPDATE SKIP LOCKED": 3,
+        "SELECT k, name FROM log JOIN kinds USING (kind) WHERE parts[1] % 400 = 5 ORDER BY k LIMIT 10": 6,
+        "SELECT at, k FROM log WHERE kind < 30 ORDER BY at, k LIMIT 10": 4,
+        "SELECT code FROM log WHERE kind < 200 ORDER BY code LIMIT 10": 10,
+    }
+    expect_calls(server, cases)
     with connect(server) as client:
-        before = server.cluster.row_calls()
-        found = exchanges(client, RARE)
-        expect_equal((len(found), found[0]["Actual Rows"], server.cluster.row_calls() - before), (1, 30, 0))
-        scan = found[0]["Plans"][0]["Plans"][0]
-        read = sum(count for name, count in scan.items() if name.startswith("Rows from"))
-        expect(0 < read < ROWS / 4, scan)
+        read = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'log'::regclass"
+        before = int(client.value(f"BEGIN; {read}"))
+        client.rows(RARE)
+        expect(9000 < int(client.value(read)) - before < ROWS / 4, client.value(read))
+
+
+def test_the_shards_filter_by_a_policy_with_a_subquery(server):
+    expect_calls(server, {"SELECT k FROM log ORDER BY k LIMIT 10 FOR UPDATE": 16,
+                          "SELECT k FROM log ORDER BY k LIMIT 30": 8,
+                          "SELECT k FROM log WHERE at < 20000 ORDER BY k LIMIT 10 FOR UPDATE": 16}, "SET LOCAL ROLE member")
+
+
+def test_a_filtered_scan_notes_its_serializable_reads(server):
+    """The other transaction makes a row match that the shards have dropped."""
+    with connect(server) as client, connect(server) as other:
+        for order in ("k", "at", "code"):
+            first = client.value(f"SELECT k FROM log WHERE kind >= 100 ORDER BY {order} LIMIT 1")
+            for one in (client, other):
+                one.rows("BEGIN ISOLATION LEVEL SERIALIZABLE")
+            client.rows(f"SELECT k FROM log WHERE kind < 100 ORDER BY {order} LIMIT 20; UPDATE kinds SET name = name WHERE kind = 1")
+            other.rows(f"SELECT FROM kinds WHERE kind = 1; UPDATE log SET kind = kind - 1000 WHERE k = {first}; COMMIT")
+            expect_error(client, "COMMIT", "40001")
+            other.rows(f"UPDATE log SET kind = kind + 1000 WHERE k = {first}")
+
+
+def test_a_costly_filter_can_be_cancelled(server):
+    with connect(server) as client:
+        client.rows("SET statement_timeout = 100")
+        expect_error(client, "SELECT k FROM log WHERE k > 5 AND md5(repeat(note, 50000)) > 'g' ORDER BY k LIMIT 1 FOR UPDATE", "57014")
 
 
 def test_limits_give_the_rows_of_unsharded_tables(server):
     with connect(server, "whole") as whole, connect(server) as client:
         for change in ("", "UPDATE log SET kind = 5, at = 0 WHERE k % 1000 = 1 AND k < 9000; DELETE FROM log WHERE k = 965",
-                       "SET LOCAL ROLE reader"):
+                       "SET LOCAL ROLE reader", "SET LOCAL ROLE member"):
             for one in (whole, client):
                 one.rows(f"BEGIN; {change}")
             for text in LIMITED:
-                if "ROLE" in change and "part" in text:
+                if "ROLE" in change and " part " in text.replace(")", " "):
                     continue
-                wanted = whole.rows(text)
+                wanted = answer(whole, text)
                 for rows in (500, 0):
-                    expect_equal((text, client.rows(f"SET dbaspot.fragment_rows = {rows}; {text}")), (text, wanted))
+                    expect_equal((text, answer(client, f"SET dbaspot.fragment_rows = {rows}; {text}")), (text, wanted))
             for one in (whole, client):
                 one.rows("ROLLBACK")
 
@@ -102,7 +176,7 @@ def test_a_page_looks_up_partitions_in_batches(server):
 
 
 WIDE = "SELECT k, repeat('x', 200 + k % 2) FROM log"  # more than the queues of the fragments hold
-FAILS_LAST = f"SELECT k FROM log WHERE 1 / ({ROWS} - k) >= 0"
+FAILS_LAST = f"SELECT k FROM log WHERE 1 / ({ROWS} - 9 - k) > -9"
 
 
 def test_a_cursor_reads_only_what_is_fetched(server):
@@ -110,14 +184,50 @@ def test_a_cursor_reads_only_what_is_fetched(server):
     load(server)
     for node in server.cluster.roles()[:2]:
         with connect(server, node=node) as client:
-            for order in ("", "ORDER BY k"):
+            for order in ("", "ORDER BY k", "ORDER BY at", "ORDER BY code DESC", "ORDER BY k FOR UPDATE", "ORDER BY at FOR SHARE"):
                 expect_equal(len(client.rows(f"BEGIN; DECLARE c CURSOR FOR {FAILS_LAST} {order}; FETCH 100 c")), 100)
-                expect_error(client, "MOVE ALL c", "22012")
+                if "FOR" not in order:  # each row would take a round trip
+                    expect_error(client, "MOVE ALL c", "22012")
                 client.rows("ROLLBACK")
     with connect(server) as client:
         client.rows("BEGIN")
         client.send(wire.parse(FAILS_LAST), wire.bind(portal="p"), wire.execute("p", 10), wire.SYNC)
         expect_equal("".join(message.kind for message in client.until_ready()), "12" + "D" * 10 + "sZ")
+
+
+def test_a_cursor_takes_few_calls_in_any_order(server):
+    """Those that look up rows go on with a sort, if they are read far."""
+    cursor = "DECLARE c CURSOR FOR SELECT k, at, code {}; {}".format
+    joined = ", name FROM log JOIN kinds USING (kind) ORDER BY at, k"
+    expect_calls(server, {cursor("FROM log ORDER BY at, k", "FETCH 20 c"): 4,
+                          cursor("FROM log ORDER BY code", "FETCH 20 c"): 4,
+                          cursor(joined, "FETCH 20 c"): 8,
+                          cursor("FROM log ORDER BY at, k FOR UPDATE", "FETCH 5 c"): 10})
+    far = "MOVE 9990 c; FETCH 20 c; MOVE 180000 c; FETCH 9 c"
+    expect_calls(server, {cursor(query, far): 60 for query in ("FROM log ORDER BY at, k", "FROM log ORDER BY code", joined)}, may_scan=True)
+
+
+def test_a_locking_cursor_meets_later_changes(server):
+    """Its own, and those of others, in rows that it had not read when they were made."""
+    steps = ("BEGIN; DECLARE c CURSOR FOR SELECT k, kind FROM log WHERE kind < 300 {} FOR UPDATE; FETCH 3 c",
+             "UPDATE log SET kind = kind + 1 WHERE CURRENT OF c; DELETE FROM log WHERE k = 997; UPDATE log SET kind = 0 WHERE k = 2001",
+             "FETCH 1000 c", "ROLLBACK")
+    for order in ("ORDER BY k", "ORDER BY k + 0"):
+        found = []
+        for schema in ("whole", "public"):
+            with connect(server, schema) as client, connect(server, schema) as other:
+                rows = client.rows(steps[0].format(order)) + client.rows(steps[1])
+                other.rows("UPDATE log SET kind = kind + 100 WHERE k BETWEEN 1200 AND 1300")
+                found.append(rows + client.rows(steps[2]) + client.rows(steps[3]))
+                other.rows("UPDATE log SET kind = kind - 100 WHERE k BETWEEN 1200 AND 1300")
+        expect(found[0] == found[1], f"other rows with {order}")
+
+
+def test_a_cursor_filters_by_the_settings_of_each_fetch(server):
+    with connect(server) as client:
+        client.rows("BEGIN; SET my.low = 0; DECLARE c CURSOR FOR SELECT kind < 500 FROM log "
+                    "WHERE (kind - 500) * (2 * current_setting('my.low')::int - 1) < 0 ORDER BY k")
+        expect_equal(client.rows("FETCH c; SET my.low = 1; MOVE 3000 c; FETCH c"), [["f"], ["t"]])
 
 
 def test_a_paused_cursor_keeps_its_snapshot(server):

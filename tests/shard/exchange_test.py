@@ -111,7 +111,9 @@ FEW_READS = (
     "SELECT k FROM written WHERE k BETWEEN 1000 AND 2500 AND x = 7 ORDER BY s, k",
     "SELECT count(*), sum(x) FROM written JOIN generate_series(1, 9) g ON g = x WHERE k < 1500",
     "SELECT k FROM written WHERE k < 1500 ORDER BY x DESC, k LIMIT 5",
+    "SELECT max(md5(repeat(k::text, 20000))) FROM written WHERE k < 1500",  # outlasts several calls
 )
+ENDLESS = "SELECT count(*) FROM written a JOIN written b ON md5(repeat(a.k::text, 2000 + b.k)) = '' WHERE a.k < 900 AND b.k < 900"
 
 
 def test_a_query_that_reads_less_than_was_written_runs_at_the_shards(server):
@@ -120,26 +122,43 @@ def test_a_query_that_reads_less_than_was_written_runs_at_the_shards(server):
         whole.rows(table.format(""))
         other.rows(table.format("WITH (shards = 3, replicas = 1)"))
         other.rows("ANALYZE written")
-        for node, level in zip(server.cluster.roles()[:2], ("REPEATABLE READ", "READ COMMITTED"), strict=True):
+        leader, follower = server.cluster.roles()[:2]
+        for node, level in ((leader, "REPEATABLE READ"), (follower, "READ COMMITTED"), (leader, "SERIALIZABLE")):
             with wire.Client(node, options="-c dbaspot.fragment_rows=10") as client:
                 for one in (whole, client):
                     one.rows(f"BEGIN ISOLATION LEVEL {level}")
                     for statement in MANY_WRITES.split(";"):
                         one.rows(statement)
                 for text in FEW_READS:
-                    # On a busy machine a try can take too long.
-                    wait_for(lambda text=text: exchanges(client, text)[0]["Nodes"], text)
+                    expect(exchanges(client, text)[0]["Nodes"], text)
                     expect_equal((text, client.rows(text)), (text, whole.rows(text)))
                 # Too much output for a try, and writes beside the reads.
                 for text in ("SELECT length(v) FROM (SELECT repeat('x', 20000 + x) v FROM written WHERE k < 1500 OFFSET 0) w ORDER BY v",
                              "DECLARE c CURSOR FOR SELECT k FROM written WHERE k < 1500 AND x < 50; DELETE FROM written WHERE k = 2; MOVE ALL c",
                              "UPDATE written SET x = (SELECT sum(x) FROM written WHERE k < 1500) WHERE k < 40; " + FEW_READS[0]):
                     expect_equal(*([message.body for message in one.run(text) if message.kind in "DCE"] for one in (client, whole)))
+                client.rows("SAVEPOINT s; SET LOCAL statement_timeout = 200")
+                expect_error(client, ENDLESS, "57014")
+                expect_equal(client.rows(f"ROLLBACK TO s; {FEW_READS[0]}"), whole.rows(FEW_READS[0]))
                 expect_error(client, "SELECT sum(1 / (k - 1400)) FROM written WHERE k < 1500", "22012")
                 for one in (whole, client):
                     one.rows("ROLLBACK")
         for one in (whole, other):
             one.rows("DROP TABLE written")
+
+
+def test_a_serializable_fragment_reads_only_its_range(server):
+    with connect(server) as client, connect(server) as other:
+        other.rows("CREATE TABLE skewed (k int PRIMARY KEY, x int) WITH (shards = 3); INSERT INTO skewed SELECT generate_series(1, 3000), 0")
+        other.rows("ANALYZE skewed")
+        for writes in (1, 20000):
+            for key, outcome in ((1000, None), (999, "40001")):
+                client.rows(f"BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO skewed SELECT generate_series(10001, 10000 + {writes})")
+                expect(exchanges(client, "SELECT sum(x) FROM skewed WHERE k < 1000")[0]["Nodes"], "it ran on the coordinator")
+                other.rows(f"BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM skewed WHERE k = 10001; UPDATE skewed SET x = 1 WHERE k = {key}; COMMIT")
+                expect_equal(wire.error_of(client.run("COMMIT")) or None, outcome)
+                other.rows("DELETE FROM skewed WHERE k > 10000")
+        other.rows("DROP TABLE skewed")
 
 
 def test_rows_bypass_the_coordinator(server):

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Batches on the network, by column: the type, the NULL bitmap, the values as they lie in a flat
-// vector, and the bytes of long values.
+// vector, and the bytes of long values. Rows that are to be merged travel one by one instead.
 #include "exec/fragment/fragment_int.h"
 
 static void put_column(StrBuf *out, const Vector *flat, uint32_t rows)
@@ -82,4 +82,56 @@ Status batch_decode(Ctx *ctx, Scope *scope, ByteReader *reader, Batch *out)
     for (uint32_t i = 0; i < out->columns_count; i++)
         take_column(scope, &own, out->rows_count, &out->columns[i]);
     return fragment_check(ctx, &own);
+}
+
+// --- single rows --------------------------------------------------------------------------------
+
+void batch_encode_row(const Batch *batch, uint32_t row, StrBuf *out)
+{
+    bytes_put_u8(out, 0);
+    for (const Vector *v = batch->columns; v < batch->columns + batch->columns_count; v++) {
+        size_t width = phys_size[v->phys];
+
+        bytes_put_u8(out, vector_is_null(v, row));
+        if (vector_is_null(v, row))
+            continue;
+        strbuf_append(out, (const char *)v->values + vector_index(v, row) * width, width);
+        const StrView *payload = vector_payload(v, row);
+        if (payload)
+            strbuf_append(out, payload->ptr, payload->len);
+    }
+}
+
+static void take_row(Scope *scope, ByteReader *reader, uint32_t row, Batch *out)
+{
+    bytes_take_u8(reader);
+    for (Vector *v = out->columns; v < out->columns + out->columns_count; v++) {
+        size_t width = phys_size[v->phys];
+
+        if (bytes_take_u8(reader)) {
+            bitmap_clear(vector_make_validity(v, scope, out->rows_count), row);
+            continue;
+        }
+        take_into(reader, (char *)v->values + row * width, width);
+        StrView *payload = vector_payload(v, row);
+        if (payload)
+            payload->ptr = bytes_take(reader, payload->len).ptr;
+    }
+}
+
+Status batch_decode_rows(Ctx *ctx, Scope *scope, const Plan *plan, const Str *rows, uint32_t count,
+                         Batch *out)
+{
+    ByteReader reader = {0};
+
+    *out = (Batch){count, plan->columns_count,
+                   scope_new_array(scope, Vector, plan->columns_count + 1)};
+    for (uint32_t i = 0; i < plan->columns_count; i++)
+        vector_init_flat(&out->columns[i], scope, plan->columns[i].type, count);
+    for (uint32_t row = 0; row < count && !reader.bad; row++) {
+        reader.rest = rows[row];
+        take_row(scope, &reader, row, out);
+        reader.bad |= reader.rest.len > 0;
+    }
+    return fragment_check(ctx, &reader);
 }

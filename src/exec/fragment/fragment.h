@@ -6,7 +6,7 @@
 #define DBASPOT_EXEC_FRAGMENT_FRAGMENT_H
 
 #include "base/bytes.h"
-#include "exec/exec.h"
+#include "exec/fragment/filtered_scan.h"
 
 /* batch_codec.c. A batch is led by its length; long values of a decoded one stay in the bytes. */
 Status batch_encode(Ctx *ctx, Scope *scratch, const Batch *batch, uint32_t columns_count,
@@ -17,6 +17,7 @@ Status batch_decode(Ctx *ctx, Scope *scope, ByteReader *reader, Batch *out);
 typedef struct FragmentShards {
     uint32_t count;        /* 0: the fragment must run on the coordinator */
     bool can_exchange;     /* the data nodes reach each other */
+    bool can_filter;       /* they take filtered scans from this thread */
     uint64_t writes_count; /* about as many as the transaction has made to the relations */
     uint32_t *end_slots, *sets;
     RelationId *pieces; /* by shard, then by relation */
@@ -32,10 +33,13 @@ typedef struct FragmentTask {
     bool reads_writes; /* the transaction has written to its relations, in any set */
     uint32_t node;     /* set by `start`, as is the rest */
     uint64_t lent_id;  /* of the set's copy of those writes; 0: none */
+    bool is_running;   /* of one that is tried */
     void *call;
     Str output;      /* all of it, if it has no `call` */
     bool has_output; /* from its start, not yet fetched */
 } FragmentTask;
+
+struct RemoteScan;
 
 typedef struct FragmentOps {
     Status (*locate)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const RelationId *relations,
@@ -47,12 +51,14 @@ typedef struct FragmentOps {
     Status (*start)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
                     uint32_t count);
     /* Instead of `start`, without a copy of the transaction's writes: they run to their end while
-       it waits. *is_done is false if one fails, takes long or has much output. None exchanges. */
+       it waits. *is_done is false if one fails or has much output. None exchanges. */
     Status (*try_at_once)(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
                           uint32_t count, bool *is_done);
     /* Whole outputs, perhaps none, valid until the next call. One thread for each task at a time.
      */
     Status (*fetch)(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last);
+    /* REQUIRES: `locate` has found the relations colocated, and `can_filter`. */
+    Status (*scan)(Ctx *ctx, const FilteredRead *read, struct RemoteScan **out);
 } FragmentOps;
 
 /* The rows that a fragment keeps for other fragments: lists of chunks. */

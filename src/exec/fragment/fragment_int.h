@@ -10,7 +10,7 @@
 #include "exec/exec_int.h"
 #include "exec/fragment/fragment.h"
 
-#define FRAGMENT_FORMAT 6u
+#define FRAGMENT_FORMAT 7u
 
 typedef enum FragmentOutput {
     OUTPUT_BATCH = 1,
@@ -39,6 +39,12 @@ Status fragment_decode_plan(Ctx *ctx, Scope *scope, ByteReader *reader, Plan **o
 Status fragment_encode_exprs(Worker *worker, ExprList exprs, StrBuf *out);
 Status fragment_decode_exprs(Ctx *ctx, Scope *scope, ByteReader *reader, ExprList *out);
 Status fragment_check(Ctx *ctx, const ByteReader *reader);
+
+/* batch_codec.c: single rows, for a merge. An encoded one is never empty. The decoded batch has the
+   plan's columns, and its long values stay in the bytes. */
+void batch_encode_row(const Batch *batch, uint32_t row, StrBuf *out);
+Status batch_decode_rows(Ctx *ctx, Scope *scope, const Plan *plan, const Str *rows, uint32_t count,
+                         Batch *out);
 
 /* routes.c. Each row goes to the list of the shard that its keys belong to, or without keys to the
    only list. */

@@ -6,7 +6,7 @@
 // large, or if a constant fails that might never be needed.
 //
 // A start copies the transaction's writes to the fragment's tables. One that reads far less is only
-// tried, which needs no copy, and runs here if that fails.
+// tried, which needs no copy. If that fails it runs here, on rows that the shards have filtered.
 //
 // Partitions with different layouts share the inputs, but each layout has a fragment of its own, a
 // leg. Partitions that are not colocated in spite of one layout get a gather each.
@@ -19,6 +19,7 @@
 #include "exec/eval/eval.h"
 #include "exec/eval/own_error.h"
 #include "exec/fragment/fragment_int.h"
+#include "exec/index/key_cursor.h"
 #include "exec/limit.h"
 #include "exec/scan.h"
 #include "os/clock.h"
@@ -231,26 +232,40 @@ static bool copies_too_much(const Gather *self)
 }
 
 /* A try gives all rows at once, which a LIMIT above may not need. */
-static bool is_worth_trying(const Query *query, const Gather *self)
+static bool is_worth_trying(const Gather *self)
 {
     const Plan *top = self->fragment;
 
     while (top->kind == PLAN_PROJECT)
         top = top->children[0];
-    if (self->exchanges || query->env->snapshot->observer) /* see widens_reads */
+    if (self->exchanges)
         return false;
     return !self->may_end_early || top->kind == PLAN_LIMIT || top->kind == PLAN_SORT ||
            top->kind == PLAN_AGGREGATE;
 }
 
-/* A fragment counts as a read of its whole tables, where fetching notes just the keys. */
+/* Whether the coordinator can tell which ranges of its tables' keys the plan reads. */
+static bool has_known_ranges(const Plan *plan)
+{
+    if (plan == NULL || plan->kind == PLAN_EXCHANGE)
+        return true;
+    if (plan->kind == PLAN_SCAN)
+        return !scan_uses_index(&plan->scan) && !plan->scan.terms && !plan->scan.branches.count;
+    if (plan->kind == PLAN_JOIN && plan->join.method == JOIN_INDEX)
+        return false;
+    return has_known_ranges(plan->children[0]) && has_known_ranges(plan->children[1]);
+}
+
+/* Any other fragment counts as a read of its whole tables, where fetching notes just the keys. */
 static bool widens_reads(const Query *query, const Gather *self)
 {
     uint32_t scans_count = 0;
     double rows = 0;
 
-    if (!query->env->snapshot->observer)
+    if (!query->env->snapshot->observer || has_known_ranges(self->fragment))
         return false;
+    if (self->is_tried)
+        return true;
     for (const Leg *leg = self->legs; leg < self->legs + self->legs_count; leg++) {
         scans_count += leg->parts.scans.count;
         rows += rows_to_fetch(leg, leg->fragment, false);
@@ -305,7 +320,7 @@ static Status prepare_legs(Query *query, Gather *self, bool *is_remote)
     if (first->parts.scans.count == 0)
         merge_shards(&first->shards);
     self->is_tried = copies_too_much(self);
-    if (self->is_tried && !is_worth_trying(query, self))
+    if (self->is_tried && !is_worth_trying(self))
         return OK;
     for (uint32_t i = 0; st == OK && i < self->legs_count; i++)
         st = prune(query, self, &self->legs[i]);
@@ -401,11 +416,55 @@ static void count_tasks(const Gather *self)
     }
 }
 
+static Status note_ranges(Query *query, ReadObserver *observer, const Plan *plan)
+{
+    const ScanPlan *scan = &plan->scan;
+    KeyCursor *cursor;
+    uint32_t count;
+    Status st = scan_seek(query, plan, &cursor);
+
+    if (st != OK)
+        return st;
+    const KeyRange *ranges = key_cursor_ranges(cursor, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (scan->bounds.is_point || scan->unique_match)
+            observer->note(observer, scan->table->relation_id, NULL, &ranges[i].low);
+        else
+            observer->note(observer, scan->table->relation_id, &ranges[i], NULL);
+    }
+    return OK;
+}
+
+/* Tells a SERIALIZABLE transaction what the leg reads. */
+static Status note_reads(Query *query, const Leg *leg)
+{
+    Status st = OK;
+    ReadObserver *observer = query->env->snapshot->observer;
+    const FragmentParts *parts = &leg->parts;
+
+    if (!observer)
+        return OK;
+    if (!has_known_ranges(leg->fragment)) {
+        for (uint32_t i = 0; i < parts->relations.count; i++)
+            observer->note(observer, parts->relations.data[i], &(KeyRange){0}, NULL);
+        return OK;
+    }
+    for (uint32_t i = 0; i < parts->scans.count; i++) {
+        const Plan *scan = parts->scans.data[i];
+
+        if (scan->scan.method == SCAN_FULL)
+            observer->note(observer, scan->scan.table->relation_id, &(KeyRange){0}, NULL);
+        else
+            TRY(note_ranges(query, observer, scan));
+    }
+done:
+    return st;
+}
+
 static Status start_leg(Query *query, Scope *scope, Gather *self, Leg *leg, bool *is_remote)
 {
     Status st = OK;
     const Snapshot *snapshot = query->env->snapshot;
-    ReadObserver *observer = snapshot->observer;
 
     leg->tasks = scope_new_array(scope, FragmentTask, leg->shards.count);
     for (uint32_t i = 0; i < leg->shards.count; i++)
@@ -414,8 +473,7 @@ static Status start_leg(Query *query, Scope *scope, Gather *self, Leg *leg, bool
                                        .reads_writes = leg->shards.writes_count > 0};
     for (uint32_t shard = leg->first_shard; shard < leg->end_shard; shard++)
         add_shard(scope, self, leg, shard);
-    for (uint32_t i = 0; observer && i < leg->parts.relations.count; i++)
-        observer->note(observer, leg->parts.relations.data[i], &(KeyRange){0}, NULL);
+    TRY(note_reads(query, leg));
     if (self->is_tried)
         TRY(self->ops->try_at_once(query->ctx, scope, snapshot, leg->tasks, leg->tasks_count,
                                    is_remote));

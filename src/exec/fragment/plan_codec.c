@@ -303,6 +303,7 @@ static void code_join(Coder *c, JoinPlan *join)
     CODE(c, join->method);
     CODE(c, join->mark);
     join->build_left = code_flag(c, join->build_left);
+    join->keeps_order = code_flag(c, join->keeps_order);
     code_list(c, &join->conditions);
     code_list(c, &join->left_keys);
     code_list(c, &join->right_keys);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Carries query fragments to the sets. Each has a connection of its own, apart from the
-// transaction's branches, so a branch lends it a copy of the transaction's writes. A short one can
-// instead run within a call to the branch, which cannot write meanwhile.
+// transaction's branches, so a branch lends it a copy of the transaction's writes. One that reads
+// little can instead run in the branch itself, which cannot write meanwhile.
 #include "exec/fragment/fragment.h"
 #include "shard/coord/remote_txn.h"
 
@@ -28,6 +28,12 @@ static bool add_map(Scope *scope, const ShardMap *map, uint32_t at, uint32_t rel
     return true;
 }
 
+/* Whether all nodes know the calls that run in a branch. */
+static bool is_upgraded(const RemoteTxn *self)
+{
+    return cluster_protocol(*self->coordinator->service->home) >= PROTOCOL_DIRECTORY_FORMAT_6;
+}
+
 static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const RelationId *relations,
                      uint32_t count, FragmentShards *out)
 {
@@ -48,7 +54,7 @@ static Status locate(Ctx *ctx, Scope *scope, const Snapshot *snapshot, const Rel
         out->writes_count += maps_entry(self, relations[i])->writes_count;
     }
     out->can_exchange = !self->coordinator->service->has_cut_link;
-
+    out->can_filter = is_upgraded(self) && !shard_on_event_loop();
 done:
     return remote_leave(self, st);
 }
@@ -213,43 +219,90 @@ done:
     return remote_leave(self, st);
 }
 
+/* Asks the tries that may be running to go on, or to end. One whose call is closed has ended. */
+static void request_tries(RemoteTxn *self, const Snapshot *snapshot, const FragmentTask *tasks,
+                          uint32_t count, bool are_wanted)
+{
+    for (const FragmentTask *task = tasks; task < tasks + count; task++) {
+        if (task->is_running && (are_wanted || self->branches[task->set]->call->call.is_open))
+            bytes_put_u8(
+                remote_request(self, task->set, CALL_AWAIT_TRY, snapshot->cluster_ts, NULL),
+                are_wanted);
+    }
+}
+
+/* Takes the replies of the tries that were running, and returns the state of them all. */
+static TryState take_tries(Scope *scope, RemoteTxn *self, FragmentTask *tasks, uint32_t count)
+{
+    TryState all = TRY_DONE;
+
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
+        if (!task->is_running)
+            continue;
+        ByteReader *reply = remote_reply(self, task->set);
+        TryState state = (TryState)bytes_take_u8(reply);
+
+        task->node = self->branches[task->set]->call->call.node;
+        task->is_running = state == TRY_RUNNING;
+        if (state == TRY_DONE)
+            task->output = str_copy(scope, reply->rest);
+        else if (all != TRY_FAILED)
+            all = task->is_running ? TRY_RUNNING : TRY_FAILED;
+    }
+    return all;
+}
+
+static void end_tries(RemoteTxn *self, const Snapshot *snapshot, const FragmentTask *tasks,
+                      uint32_t count)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    request_tries(self, snapshot, tasks, count, false);
+    if (remote_exchange(&ctx, self) != OK) /* a lost branch fails the transaction's next call */
+        error_clear(&ctx);
+    ctx_free(&ctx);
+}
+
 static Status try_at_once(Ctx *ctx, Scope *scope, const Snapshot *snapshot, FragmentTask *tasks,
                           uint32_t count, bool *is_done)
 {
     Status st = OK;
     RemoteTxn *self = snapshot_remote(snapshot);
+    bool is_started = false;
 
     *is_done = false;
     TRY(remote_enter(ctx, self));
-    if (cluster_protocol(*self->coordinator->service->home) < PROTOCOL_DIRECTORY_FORMAT_6)
-        goto done;
+    if (!is_upgraded(self))
+        return remote_leave(self, OK);
     txn_offer_route(self->txn, false);
     TRY(remote_settle_batch(ctx, self));
     TRY(read_time_prepare(ctx, self, count == 1 ? READ_ONE_SET : READ_UNCHECKED,
                           snapshot->cluster_ts));
-    for (const FragmentTask *task = tasks; task < tasks + count; task++) {
+    for (FragmentTask *task = tasks; task < tasks + count; task++) {
         StrBuf *body =
             remote_request(self, task->set, CALL_TRY_FRAGMENT, snapshot->cluster_ts, NULL);
+        task->is_running = true;
         bytes_put_u64(body, remote_own_mark(snapshot));
         bytes_put_u64(body, program_digest);
         bytes_put_str(body, strbuf_str(&task->pieces));
         bytes_put_str(body, strbuf_str(&task->request));
     }
+    is_started = true;
     remote_block(self);
     TRY(remote_exchange(ctx, self));
     TRY(read_time_accept(ctx, self));
-    *is_done = true;
-    for (FragmentTask *task = tasks; task < tasks + count; task++) {
-        ByteReader *reply = remote_reply(self, task->set);
-
-        *is_done &= bytes_take_u8(reply) != 0;
-        TRY(call_check(ctx, reply));
-        task->node = self->branches[task->set]->call->call.node;
-        if (*is_done)
-            task->output = str_copy(scope, reply->rest);
+    TryState state;
+    while ((state = take_tries(scope, self, tasks, count)) == TRY_RUNNING) {
+        TRY(ctx_check_cancel(ctx));
+        request_tries(self, snapshot, tasks, count, true);
+        TRY(remote_exchange(ctx, self));
     }
+    *is_done = state == TRY_DONE;
     TRY(remote_check_drawn(ctx, self));
 done:
+    if (!*is_done && is_started)
+        end_tries(self, snapshot, tasks, count);
     return remote_leave(self, st);
 }
 
@@ -277,5 +330,9 @@ static Status fetch(Ctx *ctx, FragmentTask *task, Str *out, bool *is_last)
     return st;
 }
 
-const FragmentOps remote_fragment_ops = {
-    .locate = locate, .steer = steer, .start = start, .try_at_once = try_at_once, .fetch = fetch};
+const FragmentOps remote_fragment_ops = {.locate = locate,
+                                         .steer = steer,
+                                         .start = start,
+                                         .try_at_once = try_at_once,
+                                         .fetch = fetch,
+                                         .scan = remote_filtered_scan};

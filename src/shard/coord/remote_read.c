@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Look-ups and scans over shards. A scan merges its shards by key, so it has the order of a local
-// one, and fetches growing chunks, so a LIMIT stays cheap.
+// one, and fetches growing chunks, so a LIMIT stays cheap. When one shard's chunk runs out, all
+// that are nearly used up are refilled in the same round.
+#include "exec/fragment/filtered_scan.h"
 #include "shard/coord/remote_txn.h"
 
 #define FIRST_CHUNK_ROWS  32u
@@ -9,13 +11,20 @@
 /* Of each shard, when many scans start together. */
 #define START_ROWS_MIN    4u
 #define START_CURSORS_MAX 4096u
+/* The rows that the shards of a filtered scan may read together in its first round, and the least
+   and the most for each in any round. */
+#define FIRST_WORK        32768u
+#define SHARD_WORK_MIN    2048u
+#define SHARD_WORK_MAX    (1u << 20)
 
 typedef struct ShardCursor {
     Shard shard;
+    RelationId table_piece; /* of a filtered scan of an index that reads the rows too */
+    StrBuf listed;          /* of one that is given its keys: as FilteredPart.listed */
     StrBuf chunk;
     ByteReader unread;
     Str key, row; /* the current one; after the chunk's end, its last */
-    bool has_more, is_started, is_in_heap;
+    bool has_more, is_started, is_in_heap, is_asked;
 } ShardCursor;
 
 typedef struct MergedScan {
@@ -28,6 +37,8 @@ typedef struct MergedScan {
     uint64_t rows_count; /* so far */
     uint32_t count, heap_count;
     ShardCursor *cursors, **heap;
+    const FilteredRead *filtered; /* NULL: the shards send whole rows, and all of them */
+    uint32_t work_max;            /* of each shard in its next round */
 } MergedScan;
 
 WriteMark remote_own_mark(const Snapshot *snapshot)
@@ -153,9 +164,72 @@ static bool is_starved(const ShardCursor *cursor)
     return cursor->has_more && !cursor->is_in_heap;
 }
 
-static void request_chunk(MergedScan *scan, const ShardCursor *cursor, uint32_t rows)
+static bool is_low(const ShardCursor *cursor)
+{
+    return cursor->has_more && cursor->unread.rest.len <= cursor->chunk.len / 4;
+}
+
+static Str last_key(ShardCursor cursor)
+{
+    while (step(&cursor)) {
+    }
+    return cursor.key;
+}
+
+static KeyRange rest_of_range(const MergedScan *scan, const ShardCursor *cursor)
 {
     KeyRange rest = scan->range;
+
+    if (!cursor->is_started)
+        return rest;
+    Str last = last_key(*cursor);
+    if (scan->descending)
+        return (KeyRange){rest.low, last, true};
+    /* The least greater key ends in a zero byte. */
+    rest.low = str_make(str_to_c(scan->remote->scratch, last), last.len + 1);
+    return rest;
+}
+
+/* The listed keys from `low` on. */
+static Str rest_of_list(const ShardCursor *cursor, Str low)
+{
+    ByteReader list = {.rest = strbuf_str(&cursor->listed)}, ahead = list;
+
+    while (ahead.rest.len && str_compare(bytes_take_str(&ahead), low) < 0) {
+        bytes_take_str(&ahead);
+        list = ahead;
+    }
+    return list.rest;
+}
+
+static void request_filtered(MergedScan *scan, ShardCursor *cursor, uint32_t rows)
+{
+    const FilteredRead *read = scan->filtered;
+    KeyRange rest = rest_of_range(scan, cursor);
+    Str listed = rest_of_list(cursor, rest.low);
+    bool is_new;
+
+    if (read->keys && listed.len == 0) {
+        cursor->has_more = cursor->is_asked = false;
+        return;
+    }
+    StrBuf *out =
+        remote_request(scan->remote, cursor->shard.set, CALL_FILTER, scan->read_ts, &is_new);
+    if (is_new) {
+        bytes_put_u64(out, scan->own_mark);
+        bytes_put_u64(out, program_digest);
+        bytes_put_str(out, read->plan);
+        bytes_put_u32(out, rows);
+        bytes_put_u32(out, scan->work_max);
+    }
+    bytes_put_u32(out, read->index ? cursor->table_piece : cursor->shard.piece);
+    bytes_put_u32(out, read->index ? cursor->shard.piece : 0);
+    key_range_encode(out, rest);
+    bytes_put_str(out, listed);
+}
+
+static void request_chunk(MergedScan *scan, const ShardCursor *cursor, uint32_t rows)
+{
     bool is_new;
     StrBuf *out =
         remote_request(scan->remote, cursor->shard.set, CALL_SCAN, scan->read_ts, &is_new);
@@ -165,29 +239,63 @@ static void request_chunk(MergedScan *scan, const ShardCursor *cursor, uint32_t 
         bytes_put_u8(out, scan->descending);
         bytes_put_u32(out, rows);
     }
-    if (cursor->is_started && scan->descending)
-        rest = (KeyRange){rest.low, cursor->key, true};
-    else if (cursor->is_started) /* the least greater key ends in a zero byte */
-        rest.low = str_make(str_to_c(scan->remote->scratch, cursor->key), cursor->key.len + 1);
     bytes_put_u32(out, cursor->shard.piece);
-    key_range_encode(out, rest);
+    key_range_encode(out, rest_of_range(scan, cursor));
+}
+
+static void request_chunks(MergedScan *scan, uint32_t rows)
+{
+    ShardCursor *end = scan->cursors + scan->count;
+    bool is_needed = false;
+
+    for (ShardCursor *cursor = scan->cursors; cursor < end; cursor++)
+        is_needed |= is_starved(cursor);
+    for (ShardCursor *cursor = scan->cursors; cursor < end; cursor++) {
+        cursor->is_asked = is_needed && is_low(cursor);
+        if (cursor->is_asked && scan->filtered)
+            request_filtered(scan, cursor, rows);
+        else if (cursor->is_asked)
+            request_chunk(scan, cursor, rows);
+    }
+    if (is_needed)
+        scan->work_max = MIN(2 * scan->work_max, SHARD_WORK_MAX);
+}
+
+/* Keeps the rows that the merge has not taken yet, and appends the new ones. */
+static void extend_chunk(ShardCursor *cursor, Str rows)
+{
+    StrBuf *chunk = &cursor->chunk;
+    size_t kept = 0;
+
+    if (cursor->is_in_heap) {
+        const char *first = cursor->key.ptr - sizeof(uint32_t); /* the key's length */
+
+        kept = (size_t)(chunk->ptr + chunk->len - first);
+        memmove(chunk->ptr, first, kept);
+    }
+    chunk->len = kept;
+    strbuf_append_str(chunk, rows);
+    cursor->unread = (ByteReader){.rest = strbuf_str(chunk)};
+    cursor->is_started = true;
 }
 
 static Status take_chunks(Ctx *ctx, MergedScan *scan)
 {
     Status st = OK;
 
+    scan->heap_count = 0;
     for (ShardCursor *cursor = scan->cursors; cursor < scan->cursors + scan->count; cursor++) {
-        if (!is_starved(cursor))
-            continue;
-        ByteReader *reply = remote_reply(scan->remote, cursor->shard.set);
-        strbuf_clear(&cursor->chunk);
-        strbuf_append_str(&cursor->chunk, bytes_take_str(reply));
-        cursor->has_more = bytes_take_u8(reply);
-        cursor->is_started = true;
-        cursor->unread = (ByteReader){.rest = strbuf_str(&cursor->chunk)};
-        TRY(call_check(ctx, reply));
-        if (step(cursor))
+        if (cursor->is_asked) {
+            ByteReader *reply = remote_reply(scan->remote, cursor->shard.set);
+
+            extend_chunk(cursor, bytes_take_str(reply));
+            cursor->has_more = bytes_take_u8(reply);
+            if (scan->filtered)
+                *scan->filtered->rows_read += bytes_take_u32(reply);
+            TRY(call_check(ctx, reply));
+            step(cursor);
+        }
+        if (cursor->is_in_heap)
             scan->heap[scan->heap_count++] = cursor;
     }
     for (uint32_t i = scan->heap_count / 2; i-- > 0;)
@@ -209,12 +317,8 @@ static Status refill(Ctx *ctx, MergedScan **scans, uint32_t count, uint32_t rows
         TRY(remote_steer(ctx, self, scans[0]->cursors->shard.set));
     TRY(read_time_prepare(ctx, self, is_one_set ? READ_ONE_SET : READ_SEVERAL_SETS,
                           scans[0]->read_ts));
-    for (uint32_t k = 0; k < count; k++) {
-        for (uint32_t i = 0; i < scans[k]->count; i++) {
-            if (is_starved(&scans[k]->cursors[i]))
-                request_chunk(scans[k], &scans[k]->cursors[i], rows);
-        }
-    }
+    for (uint32_t k = 0; k < count; k++)
+        request_chunks(scans[k], rows);
     TRY(remote_exchange(ctx, self));
     TRY(read_time_accept(ctx, self));
     TRY(remote_check_drawn(ctx, self));
@@ -248,8 +352,9 @@ static Status scan_next(Ctx *ctx, RemoteScan *base, Str *keys, Str *values, uint
                         uint32_t *count)
 {
     MergedScan *scan = (MergedScan *)base;
-    Status st = refill(ctx, &scan, 1,
-                       (uint32_t)MIN(FIRST_CHUNK_ROWS + 4 * scan->rows_count, CHUNK_ROWS_MAX));
+    uint32_t first_rows = scan->filtered ? scan->filtered->first_rows : FIRST_CHUNK_ROWS;
+    Status st =
+        refill(ctx, &scan, 1, (uint32_t)MIN(first_rows + 4 * scan->rows_count, CHUNK_ROWS_MAX));
     bool has_more;
 
     *count = st == OK ? merge_rows(scan, keys, values, max, &has_more) : 0;
@@ -294,6 +399,56 @@ Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out)
         *out = remote_scan_of(request, shard_map_at_slot(map, slot), 1);
     else
         *out = remote_scan_of(request, map->shards, map->count);
+done:
+    return remote_leave(self, st);
+}
+
+/* Each key is answered under its position, so the merge restores their order. */
+static void list_keys(RemoteTxn *self, const ShardMap *map, MergedScan *scan)
+{
+    const FilteredRead *read = scan->filtered;
+
+    for (uint32_t i = 0; i < scan->count; i++)
+        strbuf_init_in(&scan->cursors[i].listed, read->scope);
+    for (uint32_t i = 0; i < read->keys_count; i++) {
+        const Shard *shard = shard_map_at_key(self->scratch, map, read->keys[i]);
+        StrBuf *list = &scan->cursors[shard - map->shards].listed;
+        uint32_t position = __builtin_bswap32(i);
+
+        bytes_put_str(list, str_make((const char *)&position, sizeof position));
+        bytes_put_str(list, read->keys[i]);
+    }
+    scan->work_max = SHARD_WORK_MAX;
+}
+
+Status remote_filtered_scan(Ctx *ctx, const FilteredRead *read, RemoteScan **out)
+{
+    Status st = OK;
+    RemoteTxn *self = snapshot_remote(read->snapshot);
+    RemoteRead request = {.scope = read->scope,
+                          .snapshot = read->snapshot,
+                          .relation = read->index ? read->index : read->table,
+                          .range = read->range,
+                          .descending = read->descending};
+    const ShardMap *map = NULL, *table_map = NULL;
+    uint32_t slot;
+
+    TRY(remote_enter(ctx, self));
+    TRY(maps_at_snapshot(ctx, self, read->snapshot, request.relation, &map));
+    if (read->index && read->table)
+        TRY(maps_at_snapshot(ctx, self, read->snapshot, read->table, &table_map));
+    bool is_one =
+        !read->keys && shard_key_range_slot(self->scratch, &map->spec.key, read->range, &slot);
+    const Shard *first = is_one ? shard_map_at_slot(map, slot) : map->shards;
+    *out = remote_scan_of(&request, first, is_one ? 1 : map->count);
+    MergedScan *scan = (MergedScan *)*out;
+    scan->filtered = read;
+    scan->work_max = MAX(FIRST_WORK / scan->count, SHARD_WORK_MIN);
+    ASSERT(!table_map || table_map->count == map->count);
+    for (uint32_t i = 0; table_map && i < scan->count; i++)
+        scan->cursors[i].table_piece = table_map->shards[first - map->shards + i].piece;
+    if (read->keys)
+        list_keys(self, map, scan);
 done:
     return remote_leave(self, st);
 }

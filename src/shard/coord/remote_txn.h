@@ -159,6 +159,8 @@ WriteMark remote_own_mark(const Snapshot *snapshot);
 /* The last two read the given shards, whatever the request's relation. */
 Status remote_get(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
 Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out);
+struct FilteredRead;
+Status remote_filtered_scan(Ctx *ctx, const struct FilteredRead *read, RemoteScan **out);
 Status remote_start_scans(Ctx *ctx, const RemoteRead *request, const KeyRange *ranges,
                           uint32_t count, uint32_t rows, ScanStart *out);
 Status remote_is_far(Ctx *ctx, const RemoteRead *request, bool *out);

@@ -43,6 +43,8 @@ void call_close(Call *call);
 /* A reply begins with its CallResult, and whether the branch holds state. */
 enum { REPLY_RESULT_AT, REPLY_IS_OPEN_AT, REPLY_HEADER_BYTES };
 
+typedef enum TryState { TRY_FAILED, TRY_DONE, TRY_RUNNING } TryState;
+
 typedef struct Served {
     ShardService *service;
     Branch *branch;

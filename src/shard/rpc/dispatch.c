@@ -57,9 +57,12 @@ static Status dispatch(Ctx *ctx, Served *call)
     call->participant = call->branch->participant && call->branch->participant->is_reader
                             ? call->branch->participant
                             : replicas_participant(call->service->replicas, &call->header);
-    if (kind != CALL_ROWS && kind != CALL_GET && kind != CALL_SCAN) /* these say when they wait */
+    /* These say when they wait. */
+    if (kind != CALL_ROWS && kind != CALL_GET && kind != CALL_SCAN && kind != CALL_FILTER)
         shard_note_wait();
     TRY(branch_enter(ctx, call));
+    if (kind != CALL_AWAIT_TRY || call->header.ops.len)
+        fragment_try_end(call->branch);
     if (call->header.flags & HEADER_DELEGATED)
         st = participant_admit_delegate(ctx, call->participant, call->header.home_term);
     if (st == OK && kind != CALL_ROWS)

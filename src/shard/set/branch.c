@@ -130,7 +130,7 @@ Status branch_serve_adopt(Ctx *ctx, Served *call)
 
     mutex_lock(&self->mutex);
     Branch *old = branch->txn ? NULL : self->branches;
-    while (old && (old->is_in_call || !old->number || old->pid != branch->pid ||
+    while (old && (old->is_in_call || old->fragment || !old->number || old->pid != branch->pid ||
                    old->owner != branch->owner))
         old = old->next;
     if (old) {

@@ -2,7 +2,8 @@
 //
 // A query fragment at a set's leader. It runs on a thread of its own and the node's worker pool,
 // and pauses while its output waits to be fetched. It ends with its branch, and so does its outbox.
-// One that is only tried ends with its call, so it can read the branch's writes without a copy.
+// One that is only tried ends before the branch does anything else, so it can read the branch's
+// writes without a copy.
 #include "exec/fragment/fragment.h"
 #include "shard/set/lent_writes.h"
 #include "shard/set/outboxes.h"
@@ -13,8 +14,6 @@
 #define FETCH_BYTES_MIN  ((size_t)256 << 10)
 /* A fetch returns this often, so that the coordinator notices a cancel. */
 #define FETCH_NS         (20 * SHARD_MS_NS)
-/* A try cannot be cancelled, and delays whatever waits for the branch's call. */
-#define TRY_NS           (250 * SHARD_MS_NS)
 
 typedef struct FragmentRun {
     ShardService *service;
@@ -25,6 +24,7 @@ typedef struct FragmentRun {
     Thread thread;
     _Atomic bool is_cancelled, is_wanted; /* the second is the opposite of the first */
     uint64_t outbox_id;                   /* 0: it has none */
+    bool is_tried;
 
     Mutex mutex; /* guards the rest */
     Condition changed;
@@ -108,6 +108,12 @@ void fragment_run_end(Branch *branch)
     branch->participant->service->fragments_count--;
     branch->participant->leader->fragments--;
     run_free(run);
+}
+
+void fragment_try_end(Branch *branch)
+{
+    if (branch->fragment && branch->fragment->is_tried)
+        fragment_run_end(branch);
 }
 
 static void free_writes(void *writes)
@@ -243,22 +249,30 @@ done:
     return st;
 }
 
-/* Whether it ends in time, without an error and with all its output in the queue. */
-static bool run_completes(FragmentRun *run)
+/* Replies with the TryState. It fails unless all its output fits the queue. The coordinator meets
+   the fragment's error again, if it needs the row that has it. */
+static void await_try(Served *call)
 {
-    int64_t deadline_ns = clock_mono_ns() + TRY_NS;
+    FragmentRun *run = call->branch->fragment;
+    int64_t deadline_ns = clock_mono_ns() + FETCH_NS;
+    TryState state = TRY_FAILED;
 
     mutex_lock(&run->mutex);
     while (!run->is_done && run->queued.len < QUEUED_BYTES_MAX &&
            condition_wait_until(&run->changed, &run->mutex, deadline_ns)) {
     }
-    bool is_done = run->is_done;
+    if (run->is_done && run->ctx.error.status == OK)
+        state = TRY_DONE;
+    else if (!run->is_done && run->queued.len < QUEUED_BYTES_MAX)
+        state = TRY_RUNNING;
     mutex_unlock(&run->mutex);
-    run_stop(run);
-    return is_done && run->ctx.error.status == OK;
+    bytes_put_u8(call->reply, (uint8_t)state);
+    if (state == TRY_DONE)
+        strbuf_append_str(call->reply, strbuf_str(&run->queued));
+    if (state != TRY_RUNNING)
+        fragment_run_end(call->branch);
 }
 
-/* The coordinator meets the fragment's error again, if it needs the row that has it. */
 Status fragment_serve_try(Ctx *ctx, Served *call)
 {
     Status st = OK;
@@ -268,22 +282,36 @@ Status fragment_serve_try(Ctx *ctx, Served *call)
     uint32_t count;
     KeyPlace *places = places_of(call->scope, pieces, &count);
     const Snapshot *snapshot;
-    FragmentRun *run = NULL;
-    bool is_done = false;
 
+    call->body.bad |= call->branch->fragment != NULL;
     TRY(reads_open_own(ctx, call, own_mark, places, count, &snapshot));
-    if (digest == program_digest) {
-        run = run_new(call->participant, snapshot, pieces, request);
-        TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
-        is_done = run_completes(run);
+    if (digest != program_digest || !admit(call)) {
+        bytes_put_u8(call->reply, TRY_FAILED);
+        return OK;
     }
-    bytes_put_u8(call->reply, is_done);
-    if (is_done)
-        strbuf_append_str(call->reply, strbuf_str(&run->queued));
+    FragmentRun *run = call->branch->fragment =
+        run_new(call->participant, snapshot, pieces, request);
+    run->is_tried = true;
+    call->service->fragments_count++;
+    TRY(thread_start(ctx, &run->thread, "fragment", run_main, run));
+    await_try(call);
 done:
-    if (run)
-        run_free(run);
+    if (st != OK)
+        fragment_try_end(call->branch);
     return st;
+}
+
+Status fragment_serve_await(Ctx *ctx UNUSED, Served *call)
+{
+    const FragmentRun *run = call->branch->fragment;
+
+    if (bytes_take_u8(&call->body) && run && run->is_tried) {
+        await_try(call);
+    } else {
+        fragment_try_end(call->branch);
+        bytes_put_u8(call->reply, TRY_FAILED);
+    }
+    return OK;
 }
 
 Status fragment_serve_fetch(Ctx *ctx, Served *call)

@@ -199,6 +199,8 @@ bool watch_is_active(Participant *self);
 
 /* fragment_run.c */
 void fragment_run_end(Branch *branch);
+/* The same, but only for one that is tried. */
+void fragment_try_end(Branch *branch);
 
 /* log.c: moves the slot of a replica to ShardService.standby_ts. */
 void log_keep_for_standbys(const ShardService *service, Storage *storage);

@@ -2,11 +2,14 @@
 //
 // Look-ups and scans of pieces, as encoded rows. A scan keeps no cursor here: the coordinator asks
 // for the rest of its range, so it can go on at another leader.
+#include "exec/fragment/filtered_scan.h"
 #include "shard/set/participant.h"
 #include "storage/table/table_changes.h"
 #include "txn/hidden.h"
 
 #define STEP_ROWS 64u
+/* A filtered scan returns after this time even with work left, so that a cancel is noticed. */
+#define FILTER_NS (100 * SHARD_MS_NS)
 
 typedef ARRAY(KeyPlace) PlaceList;
 
@@ -122,6 +125,53 @@ Status reads_serve_scan(Ctx *ctx, Served *call)
         TRY(put_rows(ctx, scan, rows_max, CALL_BYTES_TARGET / ranges.count + 1, call->reply));
     }
 done:
+    return st;
+}
+
+static FilteredPart take_part(Served *call, PlaceList *places)
+{
+    FilteredPart part = {.table = bytes_take_u32(&call->body)};
+
+    part.index = bytes_take_u32(&call->body);
+    part.range = key_range_decode(&call->body);
+    part.listed = bytes_take_str(&call->body);
+    if (part.table)
+        array_push(call->scope, places, (KeyPlace){.relation = part.table});
+    if (part.index)
+        array_push(call->scope, places, (KeyPlace){.relation = part.index});
+    return part;
+}
+
+Status reads_serve_filter(Ctx *ctx, Served *call)
+{
+    Status st = OK;
+    WriteMark own_mark = bytes_take_u64(&call->body);
+    uint64_t digest = bytes_take_u64(&call->body);
+    Str plan = bytes_take_str(&call->body);
+    FilteredLimits limits = {.rows_max = bytes_take_u32(&call->body)};
+    MemoryPool *memory = storage_pool(call->participant->node->storage);
+    ExecEnv env = {.work_mem = memory_pool_share(memory), .memory = memory};
+    Scope *scope = scope_open(NULL, "filtered scan");
+    ARRAY(FilteredPart) parts = {0};
+    PlaceList places = {0};
+    PartReader *reader;
+
+    scope_set_pool(scope, memory);
+    if (digest != program_digest) /* the caller has yet to hear of this node's restart */
+        FAIL(ctx, E_SERIALIZATION_FAILURE, "a node has changed its program during the query");
+    limits.work_max = bytes_take_u32(&call->body);
+    while (call->body.rest.len && !call->body.bad)
+        array_push(call->scope, &parts, take_part(call, &places));
+    call->body.bad |= limits.rows_max == 0;
+    TRY(open_snapshot(ctx, call, own_mark, &places, &env.snapshot));
+    TRY(part_reader_new(ctx, scope, &env, plan, &reader));
+    for (uint32_t i = 0; i < parts.count; i++) {
+        limits.bytes_max = CALL_BYTES_TARGET / parts.count + 1;
+        limits.deadline_ns = clock_mono_ns() + FILTER_NS / parts.count;
+        TRY(part_reader_read(reader, &parts.data[i], limits, call->reply));
+    }
+done:
+    scope_close(scope);
     return st;
 }
 

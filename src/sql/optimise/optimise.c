@@ -392,7 +392,6 @@ static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exac
         columns_note_read(o, *slot);
     if (!o->env->planner.as_written)
         TRY(push_conditions(o, slot, &none));
-    first_rows = distribute_first_rows(o, *slot, first_rows);
     if (first_rows && !o->env->planner.as_written)
         early_first_rows(o, slot, first_rows);
     *slot = plan_shaped(o->scope, *slot, columns, count);

@@ -63,7 +63,7 @@ typedef struct JoinPlan {
     ExprList residual;
     ColumnId mark;    /* JOIN_MARK's output column */
     bool build_left;  /* hash: build on the left side (inner, and mirrored outer joins) */
-    bool keeps_order; /* of its left side, so it cannot spill; never in a fragment */
+    bool keeps_order; /* of its left side, so it cannot spill or span shards */
 } JoinPlan;
 
 typedef struct AggregatePlan {

@@ -10,7 +10,6 @@
 #include "sql/plan/nearest.h"
 
 #define TOP_ROWS_MAX 1e6
-#define CURSOR_SHARE 0.02
 
 static void check_expr(void *arg, Expr **expr)
 {
@@ -289,12 +288,13 @@ void distribute_all_subqueries(Optimiser *o, Plan *plan)
         distribute_all_subqueries(o, plan->children[i]);
 }
 
-/* The LIMIT that tells whether a trial has enough rows stays with the node that asks. */
+/* The LIMIT that tells whether a trial or a head has enough rows stays with the node that asks. */
 static Plan **first_input(Plan *plan)
 {
     Plan **slot = &plan->children[0];
 
-    if (plan->kind != PLAN_SETOP || plan->setop.op != SETOP_ENOUGH)
+    if (plan->kind != PLAN_SETOP ||
+        (plan->setop.op != SETOP_ENOUGH && plan->setop.op != SETOP_HEAD))
         return slot;
     while ((*slot)->kind == PLAN_PROJECT)
         slot = &(*slot)->children[0];
@@ -342,17 +342,6 @@ void distribute(Optimiser *o, Plan **slot)
     Spread spread = distribute_plan(o, slot);
 
     distribute_gather(o, slot, &spread);
-}
-
-/* A cursor that locks rows reads shards to their end when it opens. Others are often read to their
-   end too, and an order that takes a look-up for each row would then cost many times a sort. */
-uint32_t distribute_first_rows(const Optimiser *o, const Plan *plan, uint32_t rows)
-{
-    if (rows < FIRST_ROWS_OF_CURSOR || !distribute_is_needed(o))
-        return rows;
-    if (!o->statement->reads_only)
-        return 0;
-    return (uint32_t)MIN(MAX(rows, plan->rows_estimate * CURSOR_SHARE), UINT32_MAX);
 }
 
 bool distribute_is_needed(const Optimiser *o)

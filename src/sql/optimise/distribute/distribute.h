@@ -62,8 +62,6 @@ bool distribute_is_grouped(const Spread *spread, const ExprList *exprs);
 Spread distribute_renamed(Optimiser *o, const Spread *below, const Plan *plan,
                           const ExprList *exprs);
 
-/* For how many first rows to plan, if the reader is likely to stop after `rows`; 0: for all. */
-uint32_t distribute_first_rows(const Optimiser *o, const Plan *plan, uint32_t rows);
 /* Whether the statement reaches a shard. */
 bool distribute_is_needed(const Optimiser *o);
 

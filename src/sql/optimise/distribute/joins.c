@@ -182,7 +182,7 @@ Spread distribute_join(Optimiser *o, Plan *join)
     Spread sides[2] = {distribute_plan(o, &join->children[0])};
     JoinPlacement best = looks_up ? place_lookups(o, join, sides) : place_join(o, join, sides);
 
-    if (best.stays < 0 || !distribute_can_ship(join)) {
+    if (best.stays < 0 || join->join.keeps_order || !distribute_can_ship(join)) {
         for (int side = 0; side < 2 - looks_up; side++)
             distribute_gather(o, &join->children[side], &sides[side]);
         return (Spread){0};

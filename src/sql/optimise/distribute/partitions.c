@@ -9,8 +9,6 @@
 #include "sql/optimise/one_time.h"
 #include "sql/plan/shard_limit.h"
 
-#include <math.h>
-
 /* What fetching a plan's rows would cost, in rows. */
 typedef struct Fetching {
     double rows;
@@ -99,10 +97,6 @@ static Spread spread_of(Optimiser *o, Plan *plan, bool is_cut, Fetching *out)
     case PLAN_SCAN: return spread_of_scan(o, plan, is_cut, out);
     case PLAN_SETOP: return is_union(plan) && !is_cut ? spread_of_union(o, plan, out) : (Spread){0};
     case PLAN_FILTER: return spread_of(o, child, is_cut, out);
-    case PLAN_EXCHANGE: /* of a shard_cut, which takes a fragment in any case */
-        below = spread_of(o, child, is_cut, out);
-        out->rows = HUGE_VAL;
-        return below;
     case PLAN_PROJECT:
         below = spread_of(o, child, is_cut, out);
         return below.table ? distribute_renamed(o, &below, plan, &plan->project.exprs) : below;
@@ -119,14 +113,6 @@ static Spread spread_of(Optimiser *o, Plan *plan, bool is_cut, Fetching *out)
     }
 }
 
-static void remove_gathers(Plan **slot)
-{
-    if ((*slot)->kind == PLAN_EXCHANGE)
-        *slot = (*slot)->children[0];
-    for (int i = 0; i < 2 && (*slot)->children[i]; i++)
-        remove_gathers(&(*slot)->children[i]);
-}
-
 Spread distribute_partitions(Optimiser *o, Plan *plan)
 {
     Fetching cost = {0};
@@ -135,7 +121,6 @@ Spread distribute_partitions(Optimiser *o, Plan *plan)
     if (!spread.table ||
         cost.rows + MAX(cost.scans - 1, 0) * ROUND_TRIP_ROWS < o->env->planner.fragment_rows)
         return (Spread){0};
-    remove_gathers(&plan);
     distribute_all_subqueries(o, plan);
     return spread;
 }

@@ -8,7 +8,6 @@
 #include "sql/optimise/one_time.h"
 
 #include "sql/optimise/access.h"
-#include "sql/optimise/distribute/shard_cut.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/join_order.h"
 #include "sql/plan/effects.h"
@@ -82,8 +81,7 @@ static Plan *cut_stream(Optimiser *o, Plan *plan, const Goal *goal)
 {
     Plan *limit = early_limit_stream(o, plan, goal);
 
-    return limit ? cheaper(early_bound_guess(o, limit, plan, goal), shard_cut(o, plan, goal))
-                 : NULL;
+    return limit ? early_bound_guess(o, limit, plan, goal) : NULL;
 }
 
 Plan *early_cut_by_sort(Optimiser *o, Plan *plan, const Goal *goal)
@@ -409,7 +407,8 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         goal.keys_count = sort->sort.keys_count;
     }
     /* For a cursor, only a head can give up on a guess. */
-    if (!goal.limit && goal.rows >= FIRST_ROWS_OF_CURSOR && input != plan && is_blind(input)) {
+    bool is_cursor = !goal.limit && goal.rows >= FIRST_ROWS_OF_CURSOR && input != plan;
+    if (is_cursor && is_blind(input)) {
         *slot = early_add_head(o, plan, goal.rows, &cost);
         if (*slot != plan)
             return cost;
@@ -426,7 +425,7 @@ static double improve(Optimiser *o, Plan **slot, Goal goal)
         !plan_is_volatile(plan))
         streamed = INFINITY;
     if (is_safe || pays(o, streamed, cost)) {
-        *slot = stream.plan;
+        *slot = is_cursor ? early_bound_lookups(o, plan, stream.plan, goal.rows) : stream.plan;
         cost = streamed;
     }
     if (*slot == plan && input != plan && (!goal.limit || plan_is_volatile(plan))) {

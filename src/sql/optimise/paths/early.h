@@ -24,7 +24,6 @@ typedef struct Goal {
     bool may_merge;        /* the arms of a union */
     bool may_group;        /* in order, which is far slower than hashing if all are read */
     bool is_merged;        /* of a union right below another whose arms are merged */
-    bool is_at_shards;     /* of a scan that each shard runs by itself */
     double rows;
     double share; /* of the plan's rows, ties apart */
     Expr *limit;  /* `rows` at run time; NULL: unknown */
@@ -97,6 +96,9 @@ Plan *early_add_trials(Optimiser *o, Plan *plan, const Goal *goal);
 /* For a sort of which so many rows are likely to be read. If a head pays, it sets *cost to that of
    these rows; otherwise it returns the sort itself. */
 Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost);
+/* For a cursor that would take the sort's rows from `stream`. If that makes look-ups in shards, it
+   becomes a head, since the cursor may be read to its end. Otherwise it is returned as it is. */
+Plan *early_bound_lookups(Optimiser *o, Plan *sort, Plan *stream, double rows);
 uint32_t early_count_scans(const Plan *plan);
 /* A node with the columns of `rest`. REQUIRES: setop_chooses(op). */
 Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest);

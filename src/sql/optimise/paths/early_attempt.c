@@ -22,7 +22,7 @@
 #define WORK_MAX            1e8
 /* Of the rows, which an attempt may read to spare calls of routines. */
 #define ROUTINE_READ_SHARE  0.125
-/* Rows of shards reach the coordinator before they are filtered. */
+/* Work in shards also waits for round trips. */
 #define REMOTE_WORK_DIVISOR 4.0
 /* Under a policy, a dearer plan may gather far more rows from shards than it expects. */
 #define REMOTE_DOUBT_COST   400.0

@@ -28,6 +28,8 @@
 #define HEAD_COST_SHARE_MAX  0.5
 /* A head that streams takes time only as far as it is read, so it may cost more than the rest. */
 #define STREAM_COST_FACTOR   2.5
+/* Of the rows. Looking up more of them in shards takes about as long as sorting all. */
+#define HEAD_LOOKUP_SHARE    0.05
 /* For rows that others have locked. Tests have few rows, and should read beyond the head. */
 #define HEAD_SPARE_ROWS      32.0
 #define HEAD_FORCED_ROWS     2.0
@@ -285,30 +287,66 @@ static Plan *sort_of_cut(Optimiser *o, Plan *sort, double rows, Goal *goal, doub
     return few;
 }
 
-/* The head has all ties of its last row, so the rest is what comes after that row's keys. */
-Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
+/* Sets *first to the sort's order, if its first rows may come from a copy of its input. */
+static bool admits_head(Optimiser *o, Plan *sort, Goal *first)
 {
-    bool is_forced = paths_are_forced(o);
     Goal all = {.keys = sort->sort.keys, .keys_count = sort->sort.keys_count, .needs_ties = true};
     Plan *input = sort->children[0];
 
-    if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
-        !suits_copy(input, false) || reads_shards(input) || plan_is_volatile(sort) ||
-        !has_immutable_keys(o, sort, all))
-        return sort;
+    if (!suits_copy(input, false) || plan_is_volatile(sort) || !has_immutable_keys(o, sort, all))
+        return false;
     IdSet columns = idset_of_plan(o->scope, input);
-    Goal first = order_goal_within(o, &all, &columns);
-    if (first.keys_count < all.keys_count)
-        return sort;
-    rows = is_forced ? HEAD_FORCED_ROWS : rows + HEAD_SPARE_ROWS;
-    Plan *few = has_groups(input) ? stream_of_groups(o, sort, rows, &first, cost) : NULL;
-    if (few == NULL)
-        few = sort_of_cut(o, sort, rows, &first, cost);
-    if (few == NULL)
-        return sort;
+    *first = order_goal_within(o, &all, &columns);
+    return first->keys_count == all.keys_count;
+}
+
+/* The head has all ties of its last row, so the rest is what comes after that row's keys. */
+static Plan *head_before(Optimiser *o, Plan *few, Goal first, Plan *sort)
+{
+    Goal all = {.keys = sort->sort.keys, .keys_count = sort->sort.keys_count};
+
     few = copy_with_goal(o, few, &first);
     Plan *top = limit_with_ties(
         o, early_try_before(o, SETOP_HEAD, limit_with_ties(o, few, &first), sort), &all);
     top->limit.drops_repeats = true;
     return top;
+}
+
+Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost)
+{
+    bool is_forced = paths_are_forced(o);
+    Goal first;
+
+    if (rows > WANTED_ROWS_MAX || (sort->cost < WHOLE_COST_MIN && !is_forced) ||
+        !admits_head(o, sort, &first))
+        return sort;
+    rows = is_forced ? HEAD_FORCED_ROWS : rows + HEAD_SPARE_ROWS;
+    Plan *few =
+        has_groups(sort->children[0]) ? stream_of_groups(o, sort, rows, &first, cost) : NULL;
+    if (few == NULL)
+        few = sort_of_cut(o, sort, rows, &first, cost);
+    return few ? head_before(o, few, first, sort) : sort;
+}
+
+/* Whether each row of the stream takes a look-up in a shard. */
+static bool looks_up_shards(const Plan *plan)
+{
+    if (plan == NULL)
+        return false;
+    if (plan->kind == PLAN_SCAN)
+        return reads_shards(plan) && plan->scan.method == SCAN_INDEX;
+    if (plan->kind == PLAN_JOIN && (plan->join.method == JOIN_INDEX || plan->join.dependent) &&
+        reads_shards(plan->children[1]))
+        return true;
+    return looks_up_shards(plan->children[0]) || looks_up_shards(plan->children[1]);
+}
+
+Plan *early_bound_lookups(Optimiser *o, Plan *sort, Plan *stream, double rows)
+{
+    Goal first;
+
+    if (!looks_up_shards(stream) || sort->rows_estimate < 2 * rows || !admits_head(o, sort, &first))
+        return stream;
+    want_rows(o, sort, ceil(MAX(sort->rows_estimate * HEAD_LOOKUP_SHARE, rows)), &first);
+    return head_before(o, stream, first, sort);
 }

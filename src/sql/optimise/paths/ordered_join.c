@@ -3,7 +3,6 @@
 // Joins in a wanted order and without start-up cost: one relation is read in that order, and the
 // others are looked up row by row, the one that leaves the fewest rows first. A subquery that takes
 // next to no time is hashed instead.
-#include "sql/optimise/distribute/distribute.h"
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/early.h"
 
@@ -82,7 +81,7 @@ static void hash_if_small(const JoinGraph *g, const JoinNode *right, JoinNode *j
 
     if (!right->operand || (rel->op != JOIN_MARK && rel->op != JOIN_SEMI && rel->op != JOIN_ANTI) ||
         (right->set & g->paced) || build > COST_NEGLIGIBLE || cost >= join->cost ||
-        !graph_has_equality(g, join->left, right) || distribute_is_needed(g->b->o))
+        !graph_has_equality(g, join->left, right))
         return;
     graph_offer(join,
                 (JoinNode){.cost = cost, .left = join->left, .right = right, .method = JOIN_HASH});

@@ -2,10 +2,12 @@
 //
 // Finds the key of a table that gives a wanted order, or its first keys, at the least cost for the
 // wanted rows. Parts and sort keys that the filters fix to one value do not count.
+#include "catalog/table_shards.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/paths.h"
 #include "sql/plan/collation_key.h"
+#include "sql/plan/shard_filter.h"
 
 /* A scan that is expected to read more is worth several threads. */
 #define EARLY_ROWS_MAX 8192
@@ -85,6 +87,22 @@ static KeyOrder key_order(const AccessSearch *s, KeyInfo *key, const ExprList *f
     return order;
 }
 
+/* Of the rows that the shards' filters pass, and of index entries that do not lie with their rows.
+ */
+static double transfer_cost(const AccessSearch *s, const KeyInfo *key, const AccessPath *path)
+{
+    const Plan *scan = s->scan;
+    ExprList pushed = shard_filters_of(s->o->scope, scan, false);
+    double rows = scan->rows_estimate;
+
+    if (pushed.count < scan->scan.filters.count)
+        rows = table_size(s->o, scan->scan.table)->rows * selectivity_of_list(s->o, &pushed);
+    rows = MIN(rows, path->rows);
+    if (key->index && !table_index_is_local(scan->scan.table, key->index))
+        rows += path->rows;
+    return rows * COST_REMOTE_ROW;
+}
+
 static Stream stream_by_key(const AccessSearch *s, KeyInfo *key, const KeyOrder *order,
                             const Goal *goal)
 {
@@ -102,10 +120,9 @@ static Stream stream_by_key(const AccessSearch *s, KeyInfo *key, const KeyOrder 
         stream.share =
             MIN(MAX(stream.share, goal->counts_groups ? goal->rows * group : 0) + group, 1);
     }
-    /* The coordinator merges the shards itself, so it fetches rows before they are filtered. */
     if (relation_is_sharded(scan->table->relation_id) && o->env->planner.fragment_rows >= 0 &&
-        !goal->is_at_shards && path.cost * stream.share > COST_FRAGMENT)
-        path.cost += path.rows * COST_REMOTE_ROW * (key->index ? 2 : 1);
+        path.cost * stream.share > COST_FRAGMENT)
+        path.cost += transfer_cost(s, key, &path);
     access_apply(o, stream.plan, s->conjuncts, &path);
     scan->descending = order->backward;
     scan->is_ordered = true;
