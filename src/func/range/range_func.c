@@ -2,7 +2,6 @@
 //
 // Functions, operators and aggregates of ranges and multiranges. Both are lists of spans, so one
 // kernel serves each operator for all combinations. See types/range/range.h.
-#include "base/map.h"
 #include "func/agg_values.h"
 #include "func/datum_kernel.h"
 #include "types/range/range.h"
@@ -32,46 +31,6 @@ static Cursor first_span(const Datum *value)
         return (Cursor){.span = {{*value, true, true}, {*value, true, false}}, .valid = true};
     Cursor cursor = {.reader = range_read(datum_str(value))};
     advance(&cursor);
-    return cursor;
-}
-
-/* The long multiranges that one call of a kernel has met. Its arguments stay in place meanwhile,
-   so an address tells a value. */
-typedef struct Searched {
-    Scope *scope;
-    U64Map *directories; /* each is empty until its value is searched a second time */
-} Searched;
-
-/* As kernel_each_row, for a function that uses first_searched_span. */
-static Status search_each_row(FuncCall *call, const Vector *const *args, uint32_t rows,
-                              DatumFunc func, Vector *out)
-{
-    Searched searched = {.scope = call->scope};
-    FuncCall own = *call;
-
-    own.state = &searched;
-    return kernel_each_row(&own, args, rows, func, out);
-}
-
-static Cursor first_searched_span(const FuncCall *call, const Datum *value)
-{
-    Searched *searched = call->state;
-    Cursor cursor = first_span(value);
-
-    if (cursor.reader.rest.len == 0 || !range_needs_directory(datum_str(value)))
-        return cursor;
-    Str bytes = datum_str(value);
-    if (searched->directories == NULL)
-        searched->directories = u64map_new(searched->scope);
-    RangeDirectory *directory = u64map_get(searched->directories, (uintptr_t)bytes.ptr);
-    if (directory == NULL) {
-        u64map_put(searched->directories, (uintptr_t)bytes.ptr,
-                   scope_new(searched->scope, RangeDirectory));
-        return cursor;
-    }
-    if (directory->count == 0)
-        range_directory(searched->scope, bytes, directory);
-    cursor.reader.directory = directory;
     return cursor;
 }
 
@@ -181,20 +140,14 @@ static Status intersect(Ctx *ctx, Scope *scope, Cursor a, Cursor b, Datum *out)
     return range_make(ctx, scope, &spans, out);
 }
 
-static Status intersect_row(FuncCall *call, const Datum *arg, Datum *out)
+DATUM_KERNEL(func_range_intersect)
 {
-    return intersect(call->ctx, call->scope, first_searched_span(call, &arg[0]),
-                     first_searched_span(call, &arg[1]), out);
+    return intersect(call->ctx, call->scope, first_span(&arg[0]), first_span(&arg[1]), out);
 }
 
-Status func_range_intersect(KERNEL_PARAMS)
+static Status overlaps_row(FuncCall *call UNUSED, const Datum *arg, Datum *out)
 {
-    return search_each_row(call, args, rows, intersect_row, out);
-}
-
-static Status overlaps_row(FuncCall *call, const Datum *arg, Datum *out)
-{
-    Cursor a = first_searched_span(call, &arg[0]), b = first_searched_span(call, &arg[1]);
+    Cursor a = first_span(&arg[0]), b = first_span(&arg[1]);
     RangeSpan span;
 
     out->boolean = next_common(&a, &b, &span);
@@ -208,15 +161,15 @@ Status func_range_overlaps(KERNEL_PARAMS)
         if (kernel_row_valid(out, row) &&
             !range_overlaps_quickly(strview_str(&vector_at(args[0], StrView, row)),
                                     strview_str(&vector_at(args[1], StrView, row)), &overlaps))
-            return search_each_row(call, args, rows, overlaps_row, out);
+            return kernel_each_row(call, args, rows, overlaps_row, out);
         vector_flat(out, uint8_t)[row] = overlaps;
     }
     return OK;
 }
 
-static Status minus_row(FuncCall *call, const Datum *arg, Datum *out)
+DATUM_KERNEL(func_range_minus)
 {
-    Cursor a = first_span(&arg[0]), b = first_searched_span(call, &arg[1]);
+    Cursor a = first_span(&arg[0]), b = first_span(&arg[1]);
     RangeSpans spans = {0};
 
     while (a.valid) {
@@ -238,15 +191,10 @@ static Status minus_row(FuncCall *call, const Datum *arg, Datum *out)
     return make_result(call, &spans, "difference", out);
 }
 
-Status func_range_minus(KERNEL_PARAMS)
-{
-    return search_each_row(call, args, rows, minus_row, out);
-}
-
 /* The variant is the position of the container. */
-static Status contains_row(FuncCall *call, const Datum *arg, Datum *out)
+DATUM_KERNEL(func_range_contains)
 {
-    Cursor whole = first_searched_span(call, &arg[call->func->variant]),
+    Cursor whole = first_span(&arg[call->func->variant]),
            part = first_span(&arg[!call->func->variant]);
 
     while (part.valid && whole.valid && !below(&part.span.lower, &whole.span.lower)) {
@@ -257,11 +205,6 @@ static Status contains_row(FuncCall *call, const Datum *arg, Datum *out)
     }
     out->boolean = !part.valid;
     return OK;
-}
-
-Status func_range_contains(KERNEL_PARAMS)
-{
-    return search_each_row(call, args, rows, contains_row, out);
 }
 
 DATUM_KERNEL(func_range_position)

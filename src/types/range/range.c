@@ -11,9 +11,10 @@
 #include "types/key.h"
 #include "types/numeric.h"
 
-#define DIRECTORY_BYTES_MIN 1024
+enum { BOUND_INCLUSIVE = 1, BOUND_INFINITE = 2, BOUND_STARTS_LINK = 4 };
 
-enum { BOUND_INCLUSIVE = 1, BOUND_INFINITE = 2 };
+/* A link is spread over the upper halves of the flags of a block's bounds, lowest bits first. */
+enum { LINK_PART_BITS = 4, BLOCK_BOUNDS = 32 / LINK_PART_BITS, BLOCK_SPANS = BLOCK_BOUNDS / 2 };
 
 Oid range_type_over(Oid subtype)
 {
@@ -93,18 +94,68 @@ static bool has_varying_bounds(Oid bound_type)
     return phys_has_payload(type_phys(sql_type(bound_type)));
 }
 
-/* How many of the `max` spans from `at` have bounds as long as those of the first. Numerics nearly
-   always do, and these loads do not wait for each other. REQUIRES: all of them would fit. */
-static size_t count_alike(const char *at, size_t span_bytes, size_t max)
+static void move_to(RangeReader *reader, const char *at)
 {
-    const char *lower = at + 1, *upper = bound_end(at) + 1;
-    size_t count = 1;
-
-    while (count < max && memcmp(lower + count * span_bytes, lower, sizeof(uint32_t)) == 0 &&
-           memcmp(upper + count * span_bytes, upper, sizeof(uint32_t)) == 0)
-        count++;
-    return count;
+    reader->rest = str_make(at, reader->rest.len - (size_t)(at - reader->rest.ptr));
 }
+
+// --- links --------------------------------------------------------------------------------------
+
+static char *block_end(char *at)
+{
+    for (int i = 0; i < BLOCK_BOUNDS; i++)
+        at += bound_end(at) - at;
+    return at;
+}
+
+static void write_link(char *at, const char *target)
+{
+    uint32_t distance = (uint32_t)(target - at);
+
+    *at |= BOUND_STARTS_LINK;
+    for (int i = 0; i < BLOCK_BOUNDS; i++) {
+        *at = (char)((uint8_t)*at | distance << LINK_PART_BITS);
+        distance >>= LINK_PART_BITS;
+        at += bound_end(at) - at;
+    }
+}
+
+/* Makes `count` blocks a binary search tree in preorder: the first one is followed by the lower
+   half of the others, and links to the upper half. Returns their end.
+   REQUIRES: a span follows them. */
+static char *link_blocks(char *first, uint32_t count)
+{
+    if (count == 0)
+        return first;
+    uint32_t lower_count = (count - 1) / 2;
+    char *upper_half = link_blocks(block_end(first), lower_count);
+
+    write_link(first, upper_half);
+    return link_blocks(upper_half, count - 1 - lower_count);
+}
+
+static bool starts_link(const RangeReader *reader)
+{
+    return reader->rest.len > 0 && (*reader->rest.ptr & BOUND_STARTS_LINK);
+}
+
+typedef struct Block {
+    const char *next, *linked; /* spans */
+} Block;
+
+static Block read_block(const char *start)
+{
+    const char *at = start;
+    uint32_t distance = 0;
+
+    for (int i = 0; i < BLOCK_BOUNDS; i++) {
+        distance |= (uint32_t)((uint8_t)*at >> LINK_PART_BITS) << (i * LINK_PART_BITS);
+        at = bound_end(at);
+    }
+    return (Block){at, start + distance};
+}
+
+// --- searching ----------------------------------------------------------------------------------
 
 /* Passes up to `count` spans, but never the last one. Only the outermost bounds can be infinite, so
    with a type of fixed width all spans between them have one size. */
@@ -118,27 +169,12 @@ static void skip_spans(RangeReader *reader, size_t count)
 
         if (at + span_bytes >= end)
             break;
-        if (!(*at & BOUND_INFINITE)) {
-            size_t max = MIN(count, (size_t)(end - at - 1) / span_bytes);
-            passed = is_fixed ? max : count_alike(at, span_bytes, max);
-        }
+        if (is_fixed && !(*at & BOUND_INFINITE))
+            passed = MIN(count, (size_t)(end - at - 1) / span_bytes);
         at += passed * span_bytes;
         count -= passed;
     }
-    reader->rest = str_make(at, (size_t)(end - at));
-}
-
-bool range_needs_directory(Str bytes)
-{
-    return bytes.len >= DIRECTORY_BYTES_MIN && has_varying_bounds(range_read(bytes).bound_type);
-}
-
-void range_directory(Scope *scope, Str bytes, RangeDirectory *out)
-{
-    const char *end = bytes.ptr + bytes.len;
-
-    for (const char *at = range_read(bytes).rest.ptr; at < end; at = bound_end(bound_end(at)))
-        array_push(scope, out, at);
+    move_to(reader, at);
 }
 
 /* The order of a stored bound's value and another, if both are plain numerics; else 0. It spares
@@ -154,47 +190,38 @@ static int compare_numeric_at(const char *at, const char *end, const Datum *valu
     return numeric_compare(&stored, &value->numeric);
 }
 
-/* Passes the next span. REQUIRES: there is one. */
-static bool ends_below(RangeReader *reader, const RangeBound *bound)
+/* Whether the span at `at`, which the reader has yet to pass, ends below the bound. */
+static bool ends_below(const RangeReader *reader, const char *at, const RangeBound *bound)
 {
-    const char *end = reader->rest.ptr + reader->rest.len;
-    const char *upper_at = bound_end(reader->rest.ptr), *next = bound_end(upper_at);
-    int order = compare_numeric_at(upper_at, next, &bound->value);
+    const char *upper_at = bound_end(at);
+    int order = compare_numeric_at(upper_at, bound_end(upper_at), &bound->value);
+    RangeReader probe = *reader;
 
-    if (order) {
-        reader->rest = str_make(next, (size_t)(end - next));
+    if (order)
         return order < 0;
-    }
-    reader->rest = str_make(upper_at, (size_t)(end - upper_at));
-    RangeBound upper = read_bound(reader, false);
+    move_to(&probe, upper_at);
+    RangeBound upper = read_bound(&probe, false);
     return range_compare_bounds(&upper, bound) < 0;
 }
 
-static void skip_by_directory(RangeReader *reader, const RangeBound *bound)
+/* Stops at the last block whose first span ends below the bound, if there is one ahead. */
+static void follow_links(RangeReader *reader, const RangeBound *bound)
 {
-    const char *end = reader->rest.ptr + reader->rest.len;
-    uint32_t low = 0, high = reader->directory->count;
+    while (starts_link(reader)) {
+        Block block = read_block(reader->rest.ptr);
 
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        const char *at = reader->directory->data[middle];
-        RangeReader probe = *reader;
-
-        probe.rest = str_make(at, (size_t)(end - at));
-        if (at < reader->rest.ptr) {
-            low = middle + 1;
-        } else if (ends_below(&probe, bound)) {
-            low = middle + 1;
-            *reader = probe;
-        } else {
-            high = middle;
-        }
+        if (ends_below(reader, block.linked, bound))
+            move_to(reader, block.linked);
+        else if (block.next != block.linked && ends_below(reader, block.next, bound))
+            move_to(reader, block.next);
+        else
+            return;
     }
 }
 
 /* The step grows until it goes too far, and is halved from then on. Where each span has to be
    stepped over, going too far is dear, so the step stays short. */
-void range_skip_below(RangeReader *reader, const RangeBound *bound)
+static void gallop(RangeReader *reader, const RangeBound *bound)
 {
     enum { GROWTH = 8, VARYING_STEP_MAX = 64 }; /* powers of two */
     size_t step_max = has_varying_bounds(reader->bound_type) ? VARYING_STEP_MAX : SIZE_MAX;
@@ -203,17 +230,28 @@ void range_skip_below(RangeReader *reader, const RangeBound *bound)
     for (size_t step = 1; step > 0 && reader->rest.len > 0;) {
         RangeReader probe = *reader;
 
-        if (step > 1 && reader->directory) {
-            skip_by_directory(reader, bound);
-            return;
-        }
         skip_spans(&probe, step - 1);
-        if (ends_below(&probe, bound))
-            *reader = probe;
+        if (ends_below(reader, probe.rest.ptr, bound))
+            move_to(reader, bound_end(bound_end(probe.rest.ptr)));
         else
             is_growing = false;
         step = is_growing ? MIN(step * GROWTH, step_max) : step / 2;
     }
+}
+
+/* If the value has links, it takes at most a block of steps to reach one, and another after them.
+ */
+void range_skip_below(RangeReader *reader, const RangeBound *bound)
+{
+    int steps = has_varying_bounds(reader->bound_type) ? 2 * BLOCK_SPANS : 0;
+
+    for (; steps > 0; steps--) {
+        if (reader->rest.len == 0 || !ends_below(reader, reader->rest.ptr, bound))
+            return;
+        follow_links(reader, bound);
+        move_to(reader, bound_end(bound_end(reader->rest.ptr)));
+    }
+    gallop(reader, bound);
 }
 
 void range_spans(Scope *scope, Str bytes, RangeSpans *out)
@@ -229,11 +267,15 @@ bool range_extent(Str bytes, RangeSpan *out)
 {
     RangeReader reader = range_read(bytes);
     RangeSpan span;
+    RangeReader first = reader;
 
-    if (!range_next(&reader, out))
+    if (!range_next(&first, out))
         return false;
-    if (reader.rest.len > 0)
-        skip_spans(&reader, SIZE_MAX);
+    if (first.rest.len == 0)
+        return true;
+    while (starts_link(&reader))
+        move_to(&reader, read_block(reader.rest.ptr).linked);
+    skip_spans(&reader, SIZE_MAX);
     if (range_next(&reader, &span))
         out->upper = span.upper;
     return true;
@@ -289,6 +331,8 @@ bool range_overlaps_quickly(Str a, Str b, bool *out)
     *out = begins_before_end(&x, &y) && begins_before_end(&y, &x);
     return true;
 }
+
+// --- ordering and packing -----------------------------------------------------------------------
 
 static int infinity(const RangeBound *bound)
 {
@@ -391,6 +435,8 @@ Status range_make(Ctx *ctx, Scope *scope, RangeSpans *spans, Datum *out)
         write_bound(&bytes, &spans->data[i].lower);
         write_bound(&bytes, &spans->data[i].upper);
     }
+    if (kept > 1 && has_varying_bounds(bound_type))
+        link_blocks(bytes.ptr + sizeof bound_type, (kept - 1) / BLOCK_SPANS);
     TRY(type_keep_bytes(ctx, scope, strbuf_str(&bytes), out));
 done:
     strbuf_free(&bytes);

@@ -2,7 +2,11 @@
 //
 // Ranges and multiranges share one form: a list of disjoint, non-adjacent spans in ascending order.
 // A range has at most one span, and none if it is empty. Bytes: the bounds' type oid (4), then for
-// each bound its flags (1) and, unless it is infinite, a length (4) and the value. Any thread.
+// each bound its flags (1) and, unless it is infinite, a length (4) and the value.
+//
+// If the bounds can vary in length, each block of four spans before the last span has a link: the
+// distance to a later span, for binary search. It lies in spare bits of the flags, which release
+// 0.2.0 ignores. Values without links are searched by stepping over their spans. Any thread.
 #ifndef DBASPOT_TYPES_RANGE_RANGE_H
 #define DBASPOT_TYPES_RANGE_RANGE_H
 
@@ -56,16 +60,9 @@ static inline Oid user_range_bound_type(Oid type)
  * none. */
 Oid range_type_over(Oid subtype);
 
-/* Where each span of one value begins. Without it, bounds that vary in length are stepped over. */
-typedef ARRAY(const char *) RangeDirectory;
-void range_directory(Scope *scope, Str bytes, RangeDirectory *out);
-/* Whether the value is long, and its bounds may vary in length. */
-bool range_needs_directory(Str bytes);
-
 typedef struct RangeReader {
     Oid bound_type;
     Str rest;
-    const RangeDirectory *directory; /* may be NULL */
 } RangeReader;
 RangeReader range_read(Str bytes);
 bool range_next(RangeReader *reader, RangeSpan *out);
