@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Caches the plan of each nested statement until the catalog, the role, the search path or a
-// variable's type changes. A statement that reads no table is evaluated without a snapshot. See
-// nested.h.
+// variable's type changes. A statement that reads no table is evaluated without the executor, and
+// without a snapshot unless it calls a STABLE routine. See nested.h.
 #include "catalog/types/row_value.h"
 #include "exec/demand/stream.h"
 #include "exec/eval/assignment.h"
@@ -39,7 +39,8 @@ typedef struct NestedPlan {
     PlannedStatement statement;
     VariableRefs variables;
     RowShape shape;
-    Scalar **scalars; /* by column; NULL: the executor runs it */
+    Scalar **scalars;        /* by column; NULL: the executor runs it */
+    Scalar **stable_scalars; /* the same, if they need the statement's snapshot */
     const IntegerExpr *integer;
     PointQuery *point;
     LockStamp locks;
@@ -111,11 +112,17 @@ static void compile_scalars(NestedPlan *plan, const BindEnv *env)
 
     for (uint32_t i = 0; exprs && i < exprs->count; i++)
         expr_walk(exprs->data[i], find_snapshot_use, &needs_snapshot);
-    if (exprs == NULL || needs_snapshot || exprs->count != plan->shape.count)
+    if (exprs == NULL || exprs->count != plan->shape.count)
         return;
-    plan->scalars = scope_new_array(scope, Scalar *, exprs->count + 1);
+    if (needs_snapshot && (plan->statement.tables_count || plan_is_volatile(plan->statement.plan)))
+        return;
+    Scalar **scalars = scope_new_array(scope, Scalar *, exprs->count + 1);
     for (uint32_t i = 0; i < exprs->count; i++)
-        plan->scalars[i] = scalar_compile(scope, sql_fold(scope, env, exprs->data[i]));
+        scalars[i] = scalar_compile(scope, sql_fold(scope, env, exprs->data[i]));
+    if (needs_snapshot)
+        plan->stable_scalars = scalars;
+    else
+        plan->scalars = scalars;
 }
 
 static const IntegerExpr *compile_integer(const NestedPlan *plan, size_t stride)
@@ -168,7 +175,7 @@ static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *e
     plan->shape = routine_result_shape(scope, statement);
     if (env->planner.fast_paths != FAST_PATHS_OFF)
         compile_scalars(plan, env);
-    if (plan->scalars == NULL) {
+    if (plan->scalars == NULL && plan->stable_scalars == NULL) {
         TRY(sql_optimise_first(&session->ctx, scope, env, session->node->storage,
                                e->first_rows ? e->first_rows : first_rows_of_query(e->query->ast),
                                statement));
@@ -268,7 +275,7 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
     BindEnv env;
 
     if (refs->count == 0 || e->query->arguments_count || generic->point ||
-        generic->statement.procedure || generic->statement.reads_outside)
+        generic->stable_scalars || generic->statement.procedure || generic->statement.reads_outside)
         return generic;
     CustomPlanning planning = generic->planning;
     bool spares_locks = may_spare_locks(session, generic);
@@ -397,9 +404,10 @@ static inline Status run_scalars(const Execution *e, NestedPlan *plan, Datum *ou
 {
     Status st = OK;
     ScalarEnv env = scalar_env(e, plan);
+    Scalar **scalars = plan->scalars ? plan->scalars : plan->stable_scalars;
 
     for (uint32_t i = 0; i < plan->shape.count; i++)
-        TRY(scalar_run(&env, plan->scalars[i], &out[i]));
+        TRY(scalar_run(&env, scalars[i], &out[i]));
 done:
     return st;
 }
@@ -619,7 +627,11 @@ static Status execute_nested(Lifecycle *self)
             TRY(row_value_check(&session->ctx, e->scope, session->catalog, e->params[i],
                                 generic->tables, generic->tables_count));
     }
-    st = execute(e, e->chosen, frame->inherits ? &frame->inherited : self->snapshot, e->result);
+    const Snapshot *snapshot = frame->inherits ? &frame->inherited : self->snapshot;
+    if (e->attempted->stable_scalars)
+        st = run_simple(e, e->attempted, e->result);
+    else
+        st = execute(e, e->chosen, snapshot, e->result);
     if (UNLIKELY(st == STATUS_RETRY) && frame->inherits) { /* it would get the same snapshot */
         error_clear(&session->ctx);
         st = txn_ask_for_retry(&session->ctx, session->txn);
