@@ -26,6 +26,7 @@ struct CatalogReader {
     const Catalog *catalog;
     uint64_t version;
     Oid role;
+    bool is_postgres_18;
     U64Map *indexes; /* RowIndex, by the address of its key's name in the CatalogColumns */
 };
 
@@ -40,12 +41,14 @@ CatalogReader *catalog_reader_new(Scope *scope)
 
 void catalog_reader_refresh(CatalogReader *self, const Catalog *catalog, Oid role)
 {
-    if (self->catalog == catalog && self->version == catalog_version(catalog) && self->role == role)
+    if (self->catalog == catalog && self->version == catalog_version(catalog) &&
+        self->role == role && self->is_postgres_18 == catalog_is_postgres_18(catalog))
         return;
     scope_reset(self->scope);
     self->catalog = catalog;
     self->version = catalog_version(catalog);
     self->role = role;
+    self->is_postgres_18 = catalog_is_postgres_18(catalog);
     self->indexes = u64map_new(self->scope);
 }
 
@@ -68,7 +71,7 @@ static RowIndex *index_of(CatalogReader *self, const CatalogColumns *columns, ui
     const SystemView *view = system_view_find(STR("pg_catalog"), str_from(columns->relation));
     uint32_t count = 0;
 
-    view = system_view_shape(view, catalog_is_postgres_18(self->catalog));
+    view = system_view_shape(view, self->is_postgres_18);
     index = scope_new(self->scope, RowIndex);
     for (uint32_t i = 0; i < CATALOG_COLUMNS_MAX; i++) {
         if (columns->names[i])

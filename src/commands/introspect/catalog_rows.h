@@ -24,7 +24,7 @@ typedef ARRAY(const Datum *) CatalogRows;
 typedef struct CatalogReader CatalogReader;
 
 CatalogReader *catalog_reader_new(Scope *scope);
-/* Before each use. It forgets all rows if the catalog or the role has changed. */
+/* Before each use. It forgets all rows if the catalog, the role or postgres_version has changed. */
 void catalog_reader_refresh(CatalogReader *self, const Catalog *catalog, Oid role);
 /* The rows that have this oid or name in the column at `key_at`, valid until the next refresh.
    REQUIRES: `columns` is static. */

@@ -10,6 +10,7 @@
 #include "catalog/lookup.h"
 #include "catalog/routine/routine.h"
 #include "commands/ddl_int.h"
+#include "func/quote.h"
 #include "sql/deparse.h"
 #include "types/public_oid.h"
 
@@ -72,6 +73,8 @@ Str identity_quote(Scope *scope, Str name)
 {
     StrBuf text = {0};
 
+    if (quote_is_plain(name))
+        return name;
     sql_quote_identifier(&text, name);
     Str copy = str_copy(scope, strbuf_str(&text));
     strbuf_free(&text);

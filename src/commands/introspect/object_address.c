@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks the arguments, and turns identities into records. All calls of one expression share a
-// reader of the catalogs. See object_address.h.
+// Checks the arguments, and turns identities into records. See object_address.h.
 #include "commands/introspect/object_address.h"
 
+#include "base/map.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/identity.h"
 #include "func/datum_kernel.h"
@@ -78,10 +78,17 @@ static const AddressKind kinds[] = {
     {"text search configuration", 0, 0},
 };
 
+struct ObjectAddresses {
+    Scope *scope;
+    CatalogReader *reader;
+    U64Map *field_names; /* a Datum by the routine's oid, as record_make takes them */
+};
+
+/* FuncCall.state during one call of the kernel. */
 typedef struct AddressState {
     BindEnv env;
     CatalogReader *reader;
-    Str field_names; /* as record_make takes them */
+    Str field_names;
 } AddressState;
 
 static Identifier identifier_of(const FuncCall *call)
@@ -292,41 +299,53 @@ done:
 
 // --- calls --------------------------------------------------------------------------------------
 
-static Status open_state(FuncCall *call, const Routine *routine)
+ObjectAddresses *object_addresses_new(Scope *scope)
+{
+    ObjectAddresses *self = scope_new(scope, ObjectAddresses);
+
+    *self = (ObjectAddresses){scope, catalog_reader_new(scope), u64map_new(scope)};
+    return self;
+}
+
+static Status find_field_names(ObjectAddresses *self, const FuncCall *call, const Routine *routine,
+                               Str *out)
 {
     Status st = OK;
-    AddressState *state = scope_new(call->state_scope, AddressState);
-    Datum *array = scope_new(call->state_scope, Datum);
+    Datum *array = u64map_get(self->field_names, routine->head.object.oid);
     NameList names = {0};
 
-    for (uint32_t i = 0; i < routine->params_count; i++) {
-        if (param_is_output(&routine->params[i]))
-            array_push(call->scope, &names, routine->params[i].name);
+    if (array == NULL) {
+        for (uint32_t i = 0; i < routine->params_count; i++) {
+            if (param_is_output(&routine->params[i]))
+                array_push(call->scope, &names, routine->params[i].name);
+        }
+        array = scope_new(self->scope, Datum);
+        TRY(text_array(call->ctx, self->scope, &names, array));
+        u64map_put(self->field_names, routine->head.object.oid, array);
     }
-    TRY(text_array(call->ctx, call->state_scope, &names, array));
-    state->field_names = datum_str(array);
-    state->reader = catalog_reader_new(call->state_scope);
-    call->state = state;
+    *out = datum_str(array);
 done:
     return st;
 }
 
-Status object_address_call(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+Status object_address_call(ObjectAddresses *self, FuncCall *call, const Vector *const *args,
+                           uint32_t rows, Vector *out)
 {
     Status st = OK;
     const Routine *routine = ((const RoutineCall *)call->func)->routine;
     DatumFunc function = get_object_address;
+    AddressState state = {.reader = self->reader};
+    FuncCall own = *call;
 
     if (str_is(routine->body, "pg_identify_object"))
         function = identify_object;
     else if (str_is(routine->body, "pg_identify_object_as_address"))
         function = identify_as_address;
-    if (call->state == NULL)
-        TRY(open_state(call, routine));
-    AddressState *state = call->state;
-    call->session->hooks->bind_env(call->session->session, &state->env);
-    catalog_reader_refresh(state->reader, state->env.catalog, state->env.role);
-    TRY(kernel_each_row(call, args, rows, function, out));
+    TRY(find_field_names(self, call, routine, &state.field_names));
+    call->session->hooks->bind_env(call->session->session, &state.env);
+    catalog_reader_refresh(self->reader, state.env.catalog, state.env.role);
+    own.state = &state;
+    TRY(kernel_each_row(&own, args, rows, function, out));
 done:
     return st;
 }

@@ -7,7 +7,12 @@
 
 #include "func/func.h"
 
+/* Keeps the catalog rows that calls have read, until the catalog or the role changes. */
+typedef struct ObjectAddresses ObjectAddresses;
+
+ObjectAddresses *object_addresses_new(Scope *scope);
 /* The kernel of a call of one of them. */
-Status object_address_call(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out);
+Status object_address_call(ObjectAddresses *self, FuncCall *call, const Vector *const *args,
+                           uint32_t rows, Vector *out);
 
 #endif

@@ -250,6 +250,22 @@ static Status call_once(const FuncCall *call, const Datum *args, uint32_t args_c
     return routine_invoke(session, invocation, NULL);
 }
 
+static void forget_addresses(void *arg)
+{
+    Session *session = arg;
+
+    session->nested.addresses = NULL;
+}
+
+static ObjectAddresses *addresses_of(Session *session)
+{
+    if (session->nested.addresses == NULL) {
+        session->nested.addresses = object_addresses_new(session->txn_scope);
+        scope_defer(session->txn_scope, forget_addresses, session);
+    }
+    return session->nested.addresses;
+}
+
 static Status call_scalar(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
 {
     Status st = OK;
@@ -257,7 +273,7 @@ static Status call_scalar(FuncCall *call, const Vector *const *args, uint32_t ro
     if (((const RoutineCall *)call->func)->routine->language == LANGUAGE_INTERNAL) {
         TRY(check_context(call));
         TRY(move_to_leader(call->session->session, call->ctx)); /* as for a query of the catalogs */
-        return object_address_call(call, args, rows, out);
+        return object_address_call(addresses_of(call->session->session), call, args, rows, out);
     }
     Datum *values = scope_new_array(call->scope, Datum, call->args_count + 1);
 
