@@ -768,6 +768,11 @@ void *catalog_guard_arg(const Catalog *catalog)
     return catalog->guard_arg;
 }
 
+void catalog_set_amender(Catalog *catalog, CatalogAmender amender)
+{
+    catalog->amender = amender;
+}
+
 void catalog_set_guard(Catalog *catalog, CatalogGuard guard, void *arg)
 {
     catalog->guard = guard;
@@ -778,6 +783,8 @@ Status catalog_put(Ctx *ctx, Catalog *catalog, const Object *object)
 {
     Status st = OK;
 
+    if (catalog->guard && catalog->amender)
+        object = catalog->amender(catalog->guard_arg, catalog_by_oid(catalog, object->oid), object);
     if (catalog->guard)
         TRY(catalog->guard(catalog->guard_arg, catalog_by_oid(catalog, object->oid), object));
     TRY(tenant_charge_definition(ctx, catalog->txn, catalog_by_oid(catalog, object->oid), object));

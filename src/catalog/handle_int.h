@@ -5,6 +5,7 @@
 #ifndef DBASPOT_CATALOG_HANDLE_INT_H
 #define DBASPOT_CATALOG_HANDLE_INT_H
 
+#include "catalog/amend.h"
 #include "catalog/version_int.h"
 
 /* A change of this transaction; entry NULL: removed. */
@@ -15,6 +16,7 @@ typedef struct Change {
 
 struct Catalog {
     CatalogGuard guard;
+    CatalogAmender amender;
     void *guard_arg;
     CatalogManager *manager;
     Scope *scope;

@@ -8,6 +8,7 @@
 #include "catalog/handle_int.h"
 #include "catalog/predefined_roles.h"
 #include "catalog/routine/builtin.h"
+#include "catalog/routine/cast_marks.h"
 #include "catalog/types/row_type.h"
 
 #include <stdlib.h>
@@ -235,6 +236,29 @@ static ObjectList listed_under(const Catalog *catalog, Scope *scope, uint64_t ke
 ObjectList catalog_possible_field_readers(const Catalog *catalog, Scope *scope)
 {
     return listed_under(catalog, scope, FIELD_READER_KEY);
+}
+
+ObjectList catalog_tracked_casts(const Catalog *catalog, Scope *scope)
+{
+    return listed_under(catalog, scope, TRACKED_CAST_KEY);
+}
+
+ObjectList catalog_possible_cast_users(const Catalog *catalog, Scope *scope)
+{
+    ObjectList marked = listed_under(catalog, scope, CAST_USER_KEY);
+    ObjectList found = catalog_temporary_objects(catalog, scope);
+
+    for (uint32_t i = 0; i < marked.count; i++) {
+        const Object *object = marked.data[i];
+        ObjectList users = {&object, 1, 1};
+
+        if (object->kind == OBJECT_TABLE || object->kind == OBJECT_TYPE)
+            users = catalog_possible_value_users(catalog, scope, object);
+        for (uint32_t k = 0; k < users.count; k++)
+            array_push(scope, &found, users.data[k]);
+    }
+    object_list_sort(&found);
+    return found;
 }
 
 ObjectList catalog_standard_bodies(const Catalog *catalog, Scope *scope)

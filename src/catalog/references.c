@@ -4,6 +4,8 @@
 // it refers to, the oids and names of its constraints, and its storage. A key too many only costs
 // time, but a missing one hides a dependency from DROP (CAT-5). Any thread.
 #include "base/find.h"
+#include "catalog/property/property.h"
+#include "catalog/routine/cast_marks.h"
 #include "catalog/routine/routine.h"
 #include "catalog/security/policy.h"
 #include "catalog/types/domain.h"
@@ -183,6 +185,10 @@ void entry_find_keys(Entry *entry)
 
     add_oid(entry, object->schema);
     add_roles(entry, object);
+    if (property_is_true(object, PROPERTY_TRACKED_CAST))
+        add_key(entry, TRACKED_CAST_KEY);
+    if (property_is_true(object, PROPERTY_CAST_USER))
+        add_key(entry, CAST_USER_KEY);
     switch (object->kind) {
     case OBJECT_TABLE: add_table(entry, (const Table *)object); break;
     case OBJECT_INDEX: add_index(entry, (const Index *)object); break;

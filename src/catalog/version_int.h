@@ -128,6 +128,9 @@ static inline uint64_t relation_id_key(RelationId relation)
 #define EXTENSION_USER_KEY UINT64_C(4)
 /* Of the routines with a RETURN or BEGIN ATOMIC body. */
 #define STANDARD_BODY_KEY  UINT64_C(6)
+/* Of the casts and of the objects that catalog/routine/cast_marks.h describes. */
+#define TRACKED_CAST_KEY   UINT64_C(8)
+#define CAST_USER_KEY      UINT64_C(10)
 
 /* Fills in entry->keys. */
 void entry_find_keys(Entry *entry);

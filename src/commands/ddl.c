@@ -4,6 +4,7 @@
 // One thread.
 #include "commands/ddl.h"
 
+#include "catalog/amend.h"
 #include "catalog/property/stale.h"
 #include "commands/acl/privilege.h"
 #include "commands/analyze/statistics_ddl.h"
@@ -18,6 +19,7 @@
 #include "commands/property/properties.h"
 #include "commands/retention/purge.h"
 #include "commands/retention/retention_ddl.h"
+#include "commands/routine/cast_users.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/revalidate.h"
@@ -294,6 +296,7 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     TRY(hold_casts_still(&d));
     Ddl *outer = catalog_guard_arg(d.catalog); /* DDL may call a routine that runs DDL */
     catalog_set_guard(d.catalog, before_change, &d);
+    catalog_set_amender(d.catalog, ddl_mark_cast_user);
     ddl_log_start(&d);
     st = execute(&d, statement);
     if (st == OK)

@@ -15,5 +15,7 @@ Status ddl_introduce_cast(Ddl *d, const UserCast *cast);
 Status ddl_release_cast(Ddl *d, const UserCast *cast, OidList dropped);
 /* Appends the definitions that convert a value with the cast. */
 Status ddl_find_cast_users(Ddl *d, const UserCast *cast, DefinitionOwners *out);
+/* A CatalogAmender whose argument is the Ddl. It sets the marks of catalog/routine/cast_marks.h. */
+const Object *ddl_mark_cast_user(void *ddl, const Object *before, const Object *after);
 
 #endif

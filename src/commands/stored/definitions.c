@@ -228,11 +228,10 @@ static void depend_on_named(Walk *walk, ClassObject *object)
 }
 
 /* *out is a copy of the object with its new texts, or NULL if they stay. */
-static Status visit_object(Walk *walk, Oid oid, const Object **out)
+static Status visit_object(Walk *walk, const Object *object, const Object **out)
 {
     Status st = OK;
     Scope *scope = walk->d->scope;
-    const Object *object = catalog_by_oid(walk->d->catalog, oid);
 
     *out = NULL;
     walk->is_edited = false;
@@ -300,14 +299,30 @@ OidList ddl_definition_owners_among(Ddl *d, const ObjectList *objects)
     return collector.oids;
 }
 
-Status ddl_visit_definitions(DefinitionVisitor *visitor, const OidList *owners)
+bool ddl_may_own_definitions(const Object *object)
 {
-    Status st = OK;
+    for (size_t i = 0; i < ARRAY_COUNT(owner_kinds); i++) {
+        if (object->kind == owner_kinds[i])
+            return true;
+    }
+    return false;
+}
+
+Status ddl_visit_definitions_of(DefinitionVisitor *visitor, const Object *object)
+{
     Walk walk = {.d = visitor->d, .visitor = visitor};
     const Object *edited;
 
+    return visit_object(&walk, object, &edited);
+}
+
+Status ddl_visit_definitions(DefinitionVisitor *visitor, const OidList *owners)
+{
+    Status st = OK;
+
     for (uint32_t i = 0; i < owners->count; i++)
-        TRY(visit_object(&walk, owners->data[i], &edited));
+        TRY(ddl_visit_definitions_of(visitor,
+                                     catalog_by_oid(visitor->d->catalog, owners->data[i])));
 done:
     return st;
 }
@@ -351,13 +366,13 @@ Status ddl_edit_definitions(DefinitionVisitor *visitor, const OidList *owners)
     const Object *edited;
 
     for (uint32_t i = 0; i < owners->count; i++) {
-        TRY(visit_object(&walk, owners->data[i], &edited));
+        TRY(visit_object(&walk, catalog_by_oid(d->catalog, owners->data[i]), &edited));
         if (edited == NULL)
             continue;
         ddl_permit(d, lock_target(edited));
         ddl_permit(d, edited->oid);
         TRY(ddl_lock(d, lock_target(edited), TABLE_ACCESS_EXCLUSIVE));
-        TRY(visit_object(&walk, owners->data[i], &edited));
+        TRY(visit_object(&walk, catalog_by_oid(d->catalog, owners->data[i]), &edited));
         if (edited)
             array_push(d->scope, &all, edited);
     }

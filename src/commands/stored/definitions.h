@@ -30,8 +30,11 @@ struct DefinitionVisitor {
 /* The objects that can have definitions. */
 OidList ddl_definition_owners(Ddl *d);
 OidList ddl_definition_owners_among(Ddl *d, const ObjectList *objects);
+bool ddl_may_own_definitions(const Object *object);
 /* Discards the visitor's edits. */
 Status ddl_visit_definitions(DefinitionVisitor *visitor, const OidList *owners);
+/* The same for one object, which need not be in the catalog yet. */
+Status ddl_visit_definitions_of(DefinitionVisitor *visitor, const Object *object);
 /* Stores the edits, whoever owns the objects: they must not change a meaning. An edited definition
    is visited again once it is locked. */
 Status ddl_edit_definitions(DefinitionVisitor *visitor, const OidList *owners);
