@@ -18,8 +18,9 @@ typedef struct LockEntry LockEntry;
 typedef enum LockKind { LOCK_ROW, LOCK_TABLE, LOCK_BULK, LOCK_ADVISORY, LOCK_CLAIM } LockKind;
 
 /* Modes of LOCK_ROW beyond the four of RowLock. The WRITTEN modes conflict as the strengths that
-   they name. Only they and ROW_INSERTED make an INSERT of the key wait. */
-enum { ROW_WRITTEN_NO_KEY = 4, ROW_WRITTEN = 5, ROW_INSERTED = 6 };
+   they name. Only they and ROW_INSERTED make an INSERT of the key wait. ROW_FROZEN keeps out
+   these three and itself, but no SELECT … FOR UPDATE. */
+enum { ROW_WRITTEN_NO_KEY = 4, ROW_WRITTEN = 5, ROW_INSERTED = 6, ROW_FROZEN = 7 };
 /* Modes of LOCK_CLAIM, whose key begins with 8 bytes that name its group: see claim.h. */
 enum { CLAIM_AWAITED = 0, CLAIM_HELD = 1 };
 #define CLAIM_GROUP_BYTES 8

@@ -19,7 +19,8 @@ const char *lock_mode_name(LockKind kind, uint8_t mode)
                                        "AccessExclusiveLock",
                                        [ROW_WRITTEN_NO_KEY] = "ExclusiveLock",
                                        [ROW_WRITTEN] = "AccessExclusiveLock",
-                                       [ROW_INSERTED] = "ExclusiveLock"};
+                                       [ROW_INSERTED] = "ExclusiveLock",
+                                       [ROW_FROZEN] = "ShareLock"};
 
     switch (kind) {
     case LOCK_TABLE: return tables[mode];

@@ -164,7 +164,7 @@ Status txn_try_freeze_key(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *is_froze
     bool is_granted, is_newer = false;
 
     ASSERT(!relation_is_sharded(at->relation));
-    TRY(txn_try_key(ctx, txn, at, ROW_WRITTEN_NO_KEY, &is_granted));
+    TRY(txn_try_key(ctx, txn, at, ROW_FROZEN, &is_granted));
     if (is_granted)
         TRY(txn_row_is_newer(ctx, txn, at, &is_newer));
     *is_frozen = is_granted && !is_newer;
