@@ -193,6 +193,30 @@ def test_a_deleted_row_takes_two_writes(program):
         verify(client, "by_tag")
 
 
+def test_an_update_defers_the_terms_that_a_row_loses(program):
+    with Server(program, *MANUAL) as server, Client(server) as client, Client(server) as other:
+        client.rows("""CREATE TABLE t (k text PRIMARY KEY, id int, tags int[]); CREATE INDEX by_tag ON t USING gin (tags);
+                       INSERT INTO t SELECT 'row-key-' || i, i, ARRAY(SELECT generate_series(i, i + 39)) FROM generate_series(1, 100) i""")
+        writes = count_writes(server, client, "UPDATE t SET tags = tags[31:] || 500 WHERE id <= 50")
+        expect(writes == (2 + 2 + 1) * 50, f"{writes} writes")  # the row and its new entry have the key twice
+        client.rows("UPDATE t SET tags = tags || 20 WHERE id = 7")
+
+        def check():
+            expect(tagged(client, 20) == [7], "lost terms are found, or one that has returned is not")
+            expect(tagged(client, 60) == [*range(21, 31), *range(51, 61)], "kept terms are wrong")
+            expect(tagged(client, 500) == list(range(1, 51)), "new terms are wrong")
+            verify(client, "by_tag")
+        check()
+        other.rows("BEGIN; SELECT FROM t FOR UPDATE")  # cleaning and row locks do not exclude each other
+        writes = count_writes(server, client, "VACUUM (ONLY_INDEXES) t")
+        expect(writes == (30 + 1) * 50 - 1, f"cleaning takes {writes} writes")
+        other.rows("COMMIT")
+        check()
+        client.rows("SET dbaspot.concurrency = optimistic")
+        client.rows("UPDATE t SET tags = NULL WHERE id = 100")
+        expect(count_writes(server, client, "VACUUM (ONLY_INDEXES) t") == 0, "an optimistic update has left a record")
+
+
 def test_a_reinserted_key_is_found_after_cleaning(program):
     with Server(program, *MANUAL) as server, Client(server) as client, Client(server) as other:
         client.rows(TAGS.format("PRIMARY KEY"))
@@ -244,17 +268,17 @@ def test_cleaning_beside_writers(program):
         with Client(server) as client:
             client.rows(f"SET default_transaction_isolation = '{('read committed', 'repeatable read')[first % 2]}'")
             for _ in range(1200):
-                key, tags = first * 10 + chance.randrange(6), {first * 10 + tag for tag in chance.sample(range(5), 3)}
+                key, tags = first * 10 + chance.randrange(6), {first * 100 + tag for tag in chance.sample(range(30), 15)}
                 literal = f"'{{{','.join(map(str, tags))}}}'"
                 if key not in rows:
                     statement = f"INSERT INTO t VALUES ({key}, {literal})"
-                elif chance.random() < 0.3:
+                elif chance.random() < 0.6:
                     statement = f"UPDATE t SET tags = {literal} WHERE id = {key}"
                 else:
                     statement, tags = f"DELETE FROM t WHERE id = {key}", None
                 client.rows(statement)
                 rows = {**rows, key: tags} if tags else {other: held for other, held in rows.items() if other != key}
-                tag = first * 10 + chance.randrange(5)
+                tag = first * 100 + chance.randrange(30)
                 expect(tagged(client, tag) == sorted(key for key, held in rows.items() if tag in held), "a search is wrong")
 
     with Server(program, "--autovacuum-naptime", "10ms") as server, Client(server) as client, ThreadPoolExecutor(3) as pool:

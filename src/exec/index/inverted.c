@@ -6,6 +6,7 @@
 
 #include "base/sort.h"
 #include "exec/index/exclusion.h"
+#include "exec/index/pending.h"
 
 FuncCall inverted_call(Ctx *ctx, Scope *scope, const ExecEnv *env)
 {
@@ -109,12 +110,28 @@ done:
     return st;
 }
 
+/* `keys` is a packed list. */
+static Status remove_entries(RowWriter *writer, const Index *index, Str keys, Str row_key)
+{
+    Status st = OK;
+    bool is_deferred;
+
+    TRY(pending_add_entries(writer, index, keys, row_key, &is_deferred));
+    while (!is_deferred && keys.len)
+        TRY(txn_delete_unlocked(writer->worker->ctx, writer->txn, index->relation_id,
+                                packed_next(&keys)));
+done:
+    return st;
+}
+
 Status inverted_replace(RowWriter *writer, const Index *index, Str before, Str after)
 {
     Status st = OK;
     Ctx *ctx = writer->worker->ctx;
+    StrBuf removed = {0};
+    Str row_key = {0};
 
-    while ((before.len || after.len) && st == OK) {
+    while (before.len || after.len) {
         Str old_rest = before, new_rest = after, old_key = {0}, old_value = {0}, key = {0},
             value = {0};
         if (before.len)
@@ -122,12 +139,18 @@ Status inverted_replace(RowWriter *writer, const Index *index, Str before, Str a
         if (after.len)
             index_next_entry(index, &new_rest, (Str){0}, &key, &value);
         int order = after.len == 0 ? -1 : before.len == 0 ? 1 : str_compare(old_key, key);
-        if (order < 0)
-            st = txn_delete_unlocked(ctx, writer->txn, index->relation_id, old_key);
-        else if (order > 0 || !str_equal(old_value, value))
-            st = txn_put_unlocked(ctx, writer->txn, index->relation_id, key, value);
+        if (order < 0) {
+            packed_append(&removed, old_key);
+            row_key = old_value;
+        } else if (order > 0 || !str_equal(old_value, value)) {
+            TRY(txn_put_unlocked(ctx, writer->txn, index->relation_id, key, value));
+        }
         before = order <= 0 ? old_rest : before;
         after = order >= 0 ? new_rest : after;
     }
+    if (removed.len)
+        TRY(remove_entries(writer, index, strbuf_str(&removed), row_key));
+done:
+    strbuf_free(&removed);
     return st;
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A record's key is a reserved term, the row's key, and a hash of the record: a key that is deleted
-// several times has a record for each set of values. The record is a row value (types/record.h)
-// with a field for each index column. An entry is stale if a record has it and the row that has the
-// key now does not. See pending.h.
+// several times has a record for each set of values. A deletion's record is a row value
+// (types/record.h) with a field for each index column. An update's is TERMS_MARK and a packed list
+// of entries' keys without the row's key. An entry is stale if a record has it and the row that has
+// the key now does not. See pending.h.
 #include "exec/index/pending.h"
 
 #include "base/bytes.h"
@@ -23,6 +24,10 @@
 
 /* In place of an index column's number. */
 #define PENDING_MARK      STR("\xfe")
+/* No row value starts with these bytes. */
+#define TERMS_MARK        STR("\xff\xff\xff\xff")
+/* Deleting fewer entries costs too little more than a record. */
+#define TERMS_MIN         8u
 #define HASH_BYTES        sizeof(uint64_t)
 /* A row with larger values or a longer key loses its entries at once. */
 #define VALUES_BYTES_MAX  ((size_t)1 << 20)
@@ -122,14 +127,35 @@ done:
     return st;
 }
 
+/* Replaces the contents of `key`. */
+static Status put_record(RowWriter *writer, const Index *index, StrBuf *key, Str row_key, Str value)
+{
+    strbuf_clear(key);
+    inverted_append_term(key, PENDING_MARK, STR(""));
+    strbuf_append_str(key, row_key);
+    bytes_put_u64(key, hash_xxh64(value.ptr, value.len));
+    return txn_put_unlocked(writer->worker->ctx, writer->txn, index->relation_id, strbuf_str(key),
+                            value);
+}
+
+/* INDEX-2: the counter of row ids is recovered while the committed rows still include those that
+ * get records. */
+static Status recover_row_ids(RowWriter *writer)
+{
+    uint64_t next_id;
+
+    if (writer->table->key_columns_count)
+        return OK;
+    return txn_take_row_ids(writer->worker->ctx, writer->txn, writer->table->relation_id, 0,
+                            &next_id);
+}
+
 /* `fields` has room for the index's columns. */
-static Status add_record(RowWriter *writer, IndexWriter *index, Str prefix, Datum *fields,
-                         uint32_t row)
+static Status add_record(RowWriter *writer, IndexWriter *index, Datum *fields, uint32_t row)
 {
     Status st = OK;
     Worker *worker = writer->worker;
     Str row_key = byte_list_at(&writer->keys, row);
-    StrBuf *key = &index->keys.bytes;
     uint32_t count = index->index->columns_count, nulls = 0;
     size_t bytes = 0;
     StrView record;
@@ -144,13 +170,7 @@ static Status add_record(RowWriter *writer, IndexWriter *index, Str prefix, Datu
     if (bytes > VALUES_BYTES_MAX || row_key.len > ROW_KEY_BYTES_MAX)
         return delete_at_once(writer, index, row);
     TRY(record_make(worker->ctx, worker->batch, fields, count, (Str){0}, &record));
-    Str value = strview_str(&record);
-    strbuf_clear(key);
-    strbuf_append_str(key, prefix);
-    strbuf_append_str(key, row_key);
-    bytes_put_u64(key, hash_xxh64(value.ptr, value.len));
-    TRY(txn_put_unlocked(worker->ctx, writer->txn, index->index->relation_id, strbuf_str(key),
-                         value));
+    TRY(put_record(writer, index->index, &index->keys.bytes, row_key, strview_str(&record)));
 done:
     return st;
 }
@@ -159,19 +179,52 @@ Status pending_add(RowWriter *writer, IndexWriter *index, const Batch *rows)
 {
     Status st = OK;
     Worker *worker = writer->worker;
-    Str prefix = records_range(worker->batch).low;
     Datum *fields = scope_new_array(worker->batch, Datum, index->index->columns_count);
-    uint64_t next_id;
 
-    /* INDEX-2: the counter of row ids is recovered while the committed rows still include these. */
-    if (writer->table->key_columns_count == 0 && rows->rows_count)
-        TRY(txn_take_row_ids(worker->ctx, writer->txn, writer->table->relation_id, 0, &next_id));
+    if (rows->rows_count)
+        TRY(recover_row_ids(writer));
     TRY(index_evaluate(writer, index, rows));
     for (uint32_t row = 0; row < rows->rows_count; row++) {
         if (index->present[row])
-            TRY(add_record(writer, index, prefix, fields, row));
+            TRY(add_record(writer, index, fields, row));
     }
 done:
+    return st;
+}
+
+static bool has_many(Str list)
+{
+    uint32_t count = 0;
+
+    for (; list.len && count < TERMS_MIN; count++)
+        packed_next(&list);
+    return count == TERMS_MIN;
+}
+
+/* The writers of index builds have no plan, and leave no records. An optimistic commit that met the
+ * lock of a cleaner would fail, so such transactions leave none either. */
+Status pending_add_entries(RowWriter *writer, const Index *index, Str keys, Str row_key,
+                           bool *is_deferred)
+{
+    Status st = OK;
+    StrBuf key = {0}, record = {0};
+
+    *is_deferred = writer->plan && !txn_locks_late(writer->txn) && keys.len <= VALUES_BYTES_MAX &&
+                   row_key.len <= ROW_KEY_BYTES_MAX && has_many(keys) &&
+                   pending_is_wanted(writer, index);
+    if (!*is_deferred)
+        return OK;
+    strbuf_append_str(&record, TERMS_MARK);
+    while (keys.len) {
+        Str entry = packed_next(&keys);
+
+        packed_append(&record, str_make(entry.ptr, entry.len - row_key.len));
+    }
+    TRY(recover_row_ids(writer));
+    TRY(put_record(writer, index, &key, row_key, strbuf_str(&record)));
+done:
+    strbuf_free(&key);
+    strbuf_free(&record);
     return st;
 }
 
@@ -322,7 +375,28 @@ done:
     return st;
 }
 
-static Status add_record_entries(IndexRows *rows, const Record *record, CandidateList *out)
+static Status add_term_entries(Worker *worker, const Record *record, CandidateList *out)
+{
+    Status st = OK;
+    ByteReader terms = {.rest = record->values};
+    void *key;
+
+    bytes_take(&terms, TERMS_MARK.len);
+    while (terms.rest.len) {
+        Str term = bytes_take_str(&terms);
+
+        if (terms.bad)
+            FAIL(worker->ctx, E_INDEX_CORRUPTED, "an index has a malformed pending deletion");
+        TRY(scope_alloc_data(worker->ctx, worker->batch, term.len + record->row_key.len, &key));
+        memcpy(key, term.ptr, term.len);
+        memcpy((char *)key + term.len, record->row_key.ptr, record->row_key.len);
+        array_push(worker->batch, out, ((Candidate){{key, term.len + record->row_key.len}, false}));
+    }
+done:
+    return st;
+}
+
+static Status add_value_entries(IndexRows *rows, const Record *record, CandidateList *out)
 {
     Status st = OK;
     Worker *worker = rows->writer.worker;
@@ -369,7 +443,12 @@ static Status find_stale_entries(Records *self)
     TRY(add_live_entries(self, &all));
     for (uint32_t i = 0; i < self->all.count; i++) {
         TRY(ctx_check_cancel(worker->ctx));
-        TRY(add_record_entries(self->rows, &self->all.data[i], &all));
+        const Record *record = &self->all.data[i];
+        if (str_equal(str_make(record->values.ptr, MIN(record->values.len, TERMS_MARK.len)),
+                      TERMS_MARK))
+            TRY(add_term_entries(worker, record, &all));
+        else
+            TRY(add_value_entries(self->rows, record, &all));
     }
     TRY(sort_array(worker->ctx, all.data, all.count, sizeof *all.data, compare_candidates));
     for (uint32_t i = 0; i < all.count; i++) {
@@ -489,8 +568,8 @@ done:
 
 // --- checking -----------------------------------------------------------------------------------
 
-/* A stale entry may be gone: updates remove entries at once, and so does cleaning another record.
- */
+/* A stale entry may be gone: small updates remove entries at once, and so does cleaning another
+ * record. */
 static Status sum_stored(const Records *records, EntrySum *sum)
 {
     Status st = OK;

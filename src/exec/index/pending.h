@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Deferred deletion from inverted indexes. A deleted row leaves its entries, which searches discard
-// when they fetch the row, and writes one pending record with its indexed values. Cleaning removes
-// the stale entries and the record. One thread.
+// when they fetch the row, and writes one pending record with its indexed values. An update writes
+// one with the terms that the row loses. Cleaning removes the stale entries and the record. One
+// thread.
 #ifndef DBASPOT_EXEC_INDEX_PENDING_H
 #define DBASPOT_EXEC_INDEX_PENDING_H
 
@@ -18,6 +19,10 @@ Status pending_exists(Ctx *ctx, const Snapshot *snapshot, const Index *index, bo
 bool pending_is_wanted(const RowWriter *writer, const Index *index);
 /* For deleted rows, whose keys are in writer->keys. REQUIRES: pending_is_wanted. */
 Status pending_add(RowWriter *writer, IndexWriter *index, const Batch *rows);
+/* For entries of one row that a statement removes; `keys` is a packed list. Unless it sets
+ * *is_deferred, the caller deletes them. */
+Status pending_add_entries(RowWriter *writer, const Index *index, Str keys, Str row_key,
+                           bool *is_deferred);
 /* Before a writer takes hidden row ids: those that have pending records are not given again. */
 Status pending_keep_row_ids(RowWriter *writer);
 
