@@ -82,7 +82,7 @@ static void clean_table(Round *round, const Table *table, OwnSession *own)
         if (own_session_run(own, COMMAND, schema, &table->object) != OK)
             own_session_report(own, job->ctx);
         else
-            round->has_backlog |= session_rows_affected(own->session) >= CLEAN_SOME_RECORDS;
+            round->has_backlog |= session_rows_affected(own->session) >= CLEAN_SOME_ROWS;
     }
     error_clear(&ctx);
     ctx_free(&ctx);

@@ -178,16 +178,17 @@ def count_writes(server, client, statement):
     return count() - before
 
 
-def test_a_deleted_row_takes_two_writes(program):
+def test_deleted_rows_share_pending_records(program):
     with Server(program, *MANUAL) as server, Client(server) as client:
         client.rows("""CREATE TABLE t (k text PRIMARY KEY, id int, tags int[]); CREATE INDEX by_tag ON t USING gin (tags);
                        INSERT INTO t SELECT 'row-key-' || i, i, ARRAY(SELECT generate_series(i, i + 39)) FROM generate_series(1, 100) i""")
         writes = count_writes(server, client, "DELETE FROM t WHERE id <= 50")
-        expect(writes == 2 * 50, f"{writes} writes")
+        records = writes - 2 * 50  # a row's key is in its tombstone, and inside a record
+        expect(1 <= records <= 3, f"{records} records")
         expect(tagged(client, 60) == list(range(51, 61)), "deleted rows are found")
         verify(client, "by_tag")
         writes = count_writes(server, client, "VACUUM (ONLY_INDEXES) t")
-        expect(writes == (40 + 1) * 50, f"cleaning takes {writes} writes")
+        expect(writes == 40 * 50 + records, f"cleaning takes {writes} writes")
         expect(count_writes(server, client, "VACUUM (ONLY_INDEXES) t") == 0, "something was left")
         expect(error_of(client.run("VACUUM (ONLY_INDEXES, ERASE)")) == "42601", "ERASE ignores ONLY_INDEXES")
         verify(client, "by_tag")
@@ -198,7 +199,7 @@ def test_an_update_defers_the_terms_that_a_row_loses(program):
         client.rows("""CREATE TABLE t (k text PRIMARY KEY, id int, tags int[]); CREATE INDEX by_tag ON t USING gin (tags);
                        INSERT INTO t SELECT 'row-key-' || i, i, ARRAY(SELECT generate_series(i, i + 39)) FROM generate_series(1, 100) i""")
         writes = count_writes(server, client, "UPDATE t SET tags = tags[31:] || 500 WHERE id <= 50")
-        expect(writes == (2 + 2 + 1) * 50, f"{writes} writes")  # the row and its new entry have the key twice
+        expect(writes == (2 + 2 + 2) * 50, f"{writes} writes")  # the row, its new entry and its record have the key twice
         client.rows("UPDATE t SET tags = tags || 20 WHERE id = 7")
 
         def check():
@@ -215,6 +216,20 @@ def test_an_update_defers_the_terms_that_a_row_loses(program):
         client.rows("SET dbaspot.concurrency = optimistic")
         client.rows("UPDATE t SET tags = NULL WHERE id = 100")
         expect(count_writes(server, client, "VACUUM (ONLY_INDEXES) t") == 0, "an optimistic update has left a record")
+
+
+def test_a_check_counts_a_stale_entry_once(program):
+    """Each row is in several records, and those are too large to be held at once."""
+    with Server(program, *MANUAL) as server, Client(server) as client:
+        client.rows("CREATE TABLE t (id int PRIMARY KEY, words text[]); CREATE INDEX by_word ON t USING gin (words)")
+        for last in 90, 70, 80:
+            client.rows(f"""INSERT INTO t SELECT i, ARRAY['same', repeat(md5((i * {last})::text), 3000)] FROM generate_series(1, {last}) i;
+                            INSERT INTO t SELECT i, ARRAY['same'] FROM generate_series(101, 100 + {last}) i; DELETE FROM t""")
+        client.rows("INSERT INTO t VALUES (5, '{same}'), (150, '{same}')")
+        for _ in range(2):
+            verify(client, "by_word")
+            expect(client.rows("SELECT id FROM t WHERE words @> '{same}' ORDER BY id") == [["5"], ["150"]], "wrong rows")
+            client.rows("VACUUM (ONLY_INDEXES) t")
 
 
 def test_a_reinserted_key_is_found_after_cleaning(program):

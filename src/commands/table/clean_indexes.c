@@ -36,7 +36,7 @@ done:
 Status ddl_clean_indexes(Ctx *ctx, Scope *scope, DdlEnv *env, IndexCleaning *request)
 {
     Status st = OK;
-    uint64_t most = request->effort == CLEAN_SOME ? CLEAN_SOME_RECORDS : UINT64_MAX;
+    uint64_t most = request->effort == CLEAN_SOME ? CLEAN_SOME_ROWS : UINT64_MAX;
     int64_t deadline_ns = 0;
     Ddl d;
 
@@ -47,7 +47,7 @@ Status ddl_clean_indexes(Ctx *ctx, Scope *scope, DdlEnv *env, IndexCleaning *req
         uint64_t skipped_count = 0;
 
         for (uint32_t i = 0; i < table->indexes_count; i++) {
-            PendingCleaning cleaning = {.txns = env->txns, .records_max = most};
+            PendingCleaning cleaning = {.txns = env->txns, .rows_max = most};
 
             TRY(clean_index(&d, table, table->indexes[i], &cleaning));
             request->cleaned_count += cleaning.cleaned_count;

@@ -7,10 +7,10 @@
 
 #include "commands/ddl.h"
 
-#define CLEAN_SOME_RECORDS 2048
+#define CLEAN_SOME_ROWS 2048
 
 typedef enum CleanEffort {
-    CLEAN_SOME,     /* CLEAN_SOME_RECORDS of each index, so that the table's lock is soon free */
+    CLEAN_SOME,     /* CLEAN_SOME_ROWS of each index, so that the table's lock is soon free */
     CLEAN_UNLOCKED, /* all but the deletions of keys that are being written */
     CLEAN_ALL,      /* 55P03 if such keys remain after a while */
 } CleanEffort;

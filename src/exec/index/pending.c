@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A record's key is a reserved term, the row's key, and a hash of the record: a key that is deleted
-// several times has a record for each set of values. A deletion's record is a row value
-// (types/record.h) with a field for each index column. An update's is TERMS_MARK and a packed list
-// of entries' keys without the row's key. An entry is stale if a record has it and the row that has
-// the key now does not. See pending.h.
+// A record is a list of items, each a row's key and what the row has lost, as counted strings. For
+// a deletion that is a row value (types/record.h) with a field for each index column. For an update
+// it is TERMS_MARK and a packed list of entries' keys without the row's key. A record's key is a
+// reserved term, its greatest row key, and its hash. An entry is stale if an item has it and the
+// row that has the key now does not. See pending.h.
 #include "exec/index/pending.h"
 
 #include "base/bytes.h"
@@ -32,9 +32,14 @@
 /* A row with larger values or a longer key loses its entries at once. */
 #define VALUES_BYTES_MAX  ((size_t)1 << 20)
 #define ROW_KEY_BYTES_MAX ((size_t)4 << 10)
+/* A record is full with so many items or bytes. */
+#define RECORD_ITEMS      64u
+#define RECORD_BYTES      ((size_t)16 << 10)
 /* Of one transaction, whose locks hold up writers of the same keys. */
-#define STEP_RECORDS      128u
+#define STEP_ITEMS        128u
 #define STEP_BYTES        ((size_t)64 << 10)
+/* A check holds about so many bytes of items at a time. */
+#define CHECK_BYTES       ((size_t)16 << 20)
 
 bool index_may_defer(const Index *index)
 {
@@ -65,10 +70,15 @@ static KeyRange records_range(Scope *scope)
     return inverted_key_range(scope, PENDING_MARK, &(TermSearch){.low = STR(""), .high = STR("")});
 }
 
+static Status malformed(Ctx *ctx)
+{
+    return error_raise(ctx, E_INDEX_CORRUPTED, "an index has a malformed pending deletion");
+}
+
 static Status find_row_key(Ctx *ctx, const KeyRange *records, Str key, Str *out)
 {
     if (key.len <= records->low.len + HASH_BYTES)
-        return error_raise(ctx, E_INDEX_CORRUPTED, "an index has a malformed pending deletion");
+        return malformed(ctx);
     *out = str_make(key.ptr + records->low.len, key.len - records->low.len - HASH_BYTES);
     return OK;
 }
@@ -127,15 +137,41 @@ done:
     return st;
 }
 
-/* Replaces the contents of `key`. */
-static Status put_record(RowWriter *writer, const Index *index, StrBuf *key, Str row_key, Str value)
+/* A record that is being written. */
+typedef struct Draft {
+    RowWriter *writer;
+    const Index *index;
+    StrBuf items;
+    uint32_t count;
+    Str greatest; /* row key */
+} Draft;
+
+static Status draft_flush(Draft *self)
 {
-    strbuf_clear(key);
-    inverted_append_term(key, PENDING_MARK, STR(""));
-    strbuf_append_str(key, row_key);
-    bytes_put_u64(key, hash_xxh64(value.ptr, value.len));
-    return txn_put_unlocked(writer->worker->ctx, writer->txn, index->relation_id, strbuf_str(key),
-                            value);
+    StrBuf key = {0};
+
+    if (self->count == 0)
+        return OK;
+    inverted_append_term(&key, PENDING_MARK, STR(""));
+    strbuf_append_str(&key, self->greatest);
+    bytes_put_u64(&key, hash_xxh64(self->items.ptr, self->items.len));
+    Status st =
+        txn_put_unlocked(self->writer->worker->ctx, self->writer->txn, self->index->relation_id,
+                         strbuf_str(&key), strbuf_str(&self->items));
+    strbuf_free(&key);
+    strbuf_clear(&self->items);
+    self->count = 0;
+    return st;
+}
+
+/* `row_key` must last until the next flush. */
+static Status draft_add(Draft *self, Str row_key, Str lost)
+{
+    if (self->count++ == 0 || str_compare(row_key, self->greatest) > 0)
+        self->greatest = row_key;
+    bytes_put_str(&self->items, row_key);
+    bytes_put_str(&self->items, lost);
+    return self->count == RECORD_ITEMS || self->items.len >= RECORD_BYTES ? draft_flush(self) : OK;
 }
 
 /* INDEX-2: the counter of row ids is recovered while the committed rows still include those that
@@ -151,9 +187,10 @@ static Status recover_row_ids(RowWriter *writer)
 }
 
 /* `fields` has room for the index's columns. */
-static Status add_record(RowWriter *writer, IndexWriter *index, Datum *fields, uint32_t row)
+static Status add_deleted_row(Draft *draft, IndexWriter *index, Datum *fields, uint32_t row)
 {
     Status st = OK;
+    RowWriter *writer = draft->writer;
     Worker *worker = writer->worker;
     Str row_key = byte_list_at(&writer->keys, row);
     uint32_t count = index->index->columns_count, nulls = 0;
@@ -170,7 +207,7 @@ static Status add_record(RowWriter *writer, IndexWriter *index, Datum *fields, u
     if (bytes > VALUES_BYTES_MAX || row_key.len > ROW_KEY_BYTES_MAX)
         return delete_at_once(writer, index, row);
     TRY(record_make(worker->ctx, worker->batch, fields, count, (Str){0}, &record));
-    TRY(put_record(writer, index->index, &index->keys.bytes, row_key, strview_str(&record)));
+    TRY(draft_add(draft, row_key, strview_str(&record)));
 done:
     return st;
 }
@@ -180,15 +217,18 @@ Status pending_add(RowWriter *writer, IndexWriter *index, const Batch *rows)
     Status st = OK;
     Worker *worker = writer->worker;
     Datum *fields = scope_new_array(worker->batch, Datum, index->index->columns_count);
+    Draft draft = {.writer = writer, .index = index->index};
 
     if (rows->rows_count)
         TRY(recover_row_ids(writer));
     TRY(index_evaluate(writer, index, rows));
     for (uint32_t row = 0; row < rows->rows_count; row++) {
         if (index->present[row])
-            TRY(add_record(writer, index, fields, row));
+            TRY(add_deleted_row(&draft, index, fields, row));
     }
+    TRY(draft_flush(&draft));
 done:
+    strbuf_free(&draft.items);
     return st;
 }
 
@@ -207,24 +247,26 @@ Status pending_add_entries(RowWriter *writer, const Index *index, Str keys, Str 
                            bool *is_deferred)
 {
     Status st = OK;
-    StrBuf key = {0}, record = {0};
+    Draft draft = {.writer = writer, .index = index};
+    StrBuf terms = {0};
 
     *is_deferred = writer->plan && !txn_locks_late(writer->txn) && keys.len <= VALUES_BYTES_MAX &&
                    row_key.len <= ROW_KEY_BYTES_MAX && has_many(keys) &&
                    pending_is_wanted(writer, index);
     if (!*is_deferred)
         return OK;
-    strbuf_append_str(&record, TERMS_MARK);
+    strbuf_append_str(&terms, TERMS_MARK);
     while (keys.len) {
         Str entry = packed_next(&keys);
 
-        packed_append(&record, str_make(entry.ptr, entry.len - row_key.len));
+        packed_append(&terms, str_make(entry.ptr, entry.len - row_key.len));
     }
     TRY(recover_row_ids(writer));
-    TRY(put_record(writer, index, &key, row_key, strbuf_str(&record)));
+    TRY(draft_add(&draft, row_key, strbuf_str(&terms)));
+    TRY(draft_flush(&draft));
 done:
-    strbuf_free(&key);
-    strbuf_free(&record);
+    strbuf_free(&draft.items);
+    strbuf_free(&terms);
     return st;
 }
 
@@ -265,17 +307,12 @@ done:
 
 // --- stale entries ------------------------------------------------------------------------------
 
-typedef struct Record {
-    Str key, row_key, values;
-} Record;
+typedef struct Item {
+    Str row_key, lost;
+} Item;
 
-/* Some neighbouring records. Their memory is the worker's batch scope. */
-typedef struct Records {
-    IndexRows *rows;
-    const Snapshot *snapshot;
-    ARRAY(Record) all;
-    ARRAY(Str) stale; /* the keys of their stale entries, ascending */
-} Records;
+typedef ARRAY(Item) ItemList;
+typedef ARRAY(Str) KeyList;
 
 typedef struct Candidate {
     Str key;
@@ -294,39 +331,24 @@ static Status copy_data(Worker *worker, Str bytes, Str *out)
     return st;
 }
 
-/* Reads a step's records from the start of `rest`, which it advances, in `scope`. With
-   `takes_whole_rows`, a row key's records stay together. */
-static Status read_records(Records *self, Scope *scope, KeyRange *rest, bool takes_whole_rows)
+/* The items share the record's bytes. */
+static Status add_items(Ctx *ctx, Scope *scope, Str record, ItemList *out)
 {
-    Status st = OK;
-    Worker *worker = self->rows->writer.worker;
-    Scope *reading = scope_open(worker->batch, "records");
-    KeyRange all = records_range(reading);
-    size_t bytes = 0;
-    uint32_t count;
-    RawScan *scan;
-    Record record;
+    for (ByteReader reader = {.rest = record}; reader.rest.len;) {
+        Item item;
 
-    TRY(table_raw_scan_open(worker->ctx, reading, self->snapshot,
-                            self->rows->index.index->relation_id, *rest, false, &scan));
-    for (;;) {
-        TRY(table_raw_scan_next(worker->ctx, scan, &record.key, &record.values, 1, &count));
-        if (count == 0)
-            break;
-        TRY(copy_data(worker, record.key, &record.key));
-        TRY(find_row_key(worker->ctx, &all, record.key, &record.row_key));
-        if ((self->all.count >= STEP_RECORDS || bytes >= STEP_BYTES) &&
-            !(takes_whole_rows && str_equal(record.row_key, array_last(&self->all).row_key)))
-            break;
-        TRY(copy_data(worker, record.values, &record.values));
-        array_push(worker->batch, &self->all, record);
-        bytes += record.values.len;
+        item.row_key = bytes_take_str(&reader);
+        item.lost = bytes_take_str(&reader);
+        if (reader.bad)
+            return malformed(ctx);
+        array_push(scope, out, item);
     }
-    scope_reset(scope);
-    rest->low = count ? str_copy(scope, record.key) : rest->high;
-done:
-    scope_close(reading);
-    return st;
+    return OK;
+}
+
+static int compare_items(const void *a, const void *b)
+{
+    return str_compare(((const Item *)a)->row_key, ((const Item *)b)->row_key);
 }
 
 static bool is_empty(const KeyRange *range)
@@ -345,26 +367,26 @@ static Status add_candidates(Worker *worker, Str entries, bool is_live, Candidat
     return st;
 }
 
-/* The entries of the rows that have the records' keys now. */
-static Status add_live_entries(Records *self, CandidateList *out)
+/* The entries of the rows that have the items' keys now. */
+static Status add_live_entries(IndexRows *rows, const Snapshot *snapshot, const ItemList *items,
+                               CandidateList *out)
 {
     Status st = OK;
-    IndexRows *rows = self->rows;
     Worker *worker = rows->writer.worker;
     const ScanSpec *scan = &rows->scan;
-    Str *keys = scope_new_array(worker->batch, Str, self->all.count);
+    Str *keys = scope_new_array(worker->batch, Str, items->count);
     uint32_t count = 0;
     Batch live;
 
-    for (uint32_t i = 0; i < self->all.count; i++) {
-        if (count == 0 || !str_equal(keys[count - 1], self->all.data[i].row_key))
-            keys[count++] = self->all.data[i].row_key;
+    for (uint32_t i = 0; i < items->count; i++) {
+        if (count == 0 || !str_equal(keys[count - 1], items->data[i].row_key))
+            keys[count++] = items->data[i].row_key;
     }
     bool *found = scope_new_array(worker->batch, bool, count);
     RowCodec *codec =
         row_codec_new(worker->batch, scan->relation, scan->columns, scan->columns_count);
-    TRY(table_get_many(worker->ctx, worker->batch, self->snapshot, scan->relation, codec, keys,
-                       count, found, &live));
+    TRY(table_get_many(worker->ctx, worker->batch, snapshot, scan->relation, codec, keys, count,
+                       found, &live));
     if (live.rows_count == 0)
         goto done;
     scan_add_key_column(worker->batch, keys, found, count, &live);
@@ -375,10 +397,10 @@ done:
     return st;
 }
 
-static Status add_term_entries(Worker *worker, const Record *record, CandidateList *out)
+static Status add_term_entries(Worker *worker, const Item *item, CandidateList *out)
 {
     Status st = OK;
-    ByteReader terms = {.rest = record->values};
+    ByteReader terms = {.rest = item->lost};
     void *key;
 
     bytes_take(&terms, TERMS_MARK.len);
@@ -386,17 +408,17 @@ static Status add_term_entries(Worker *worker, const Record *record, CandidateLi
         Str term = bytes_take_str(&terms);
 
         if (terms.bad)
-            FAIL(worker->ctx, E_INDEX_CORRUPTED, "an index has a malformed pending deletion");
-        TRY(scope_alloc_data(worker->ctx, worker->batch, term.len + record->row_key.len, &key));
+            TRY(malformed(worker->ctx));
+        TRY(scope_alloc_data(worker->ctx, worker->batch, term.len + item->row_key.len, &key));
         memcpy(key, term.ptr, term.len);
-        memcpy((char *)key + term.len, record->row_key.ptr, record->row_key.len);
-        array_push(worker->batch, out, ((Candidate){{key, term.len + record->row_key.len}, false}));
+        memcpy((char *)key + term.len, item->row_key.ptr, item->row_key.len);
+        array_push(worker->batch, out, ((Candidate){{key, term.len + item->row_key.len}, false}));
     }
 done:
     return st;
 }
 
-static Status add_value_entries(IndexRows *rows, const Record *record, CandidateList *out)
+static Status add_value_entries(IndexRows *rows, const Item *item, CandidateList *out)
 {
     Status st = OK;
     Worker *worker = rows->writer.worker;
@@ -404,18 +426,19 @@ static Status add_value_entries(IndexRows *rows, const Record *record, Candidate
     FuncCall call =
         inverted_call(worker->ctx, scope_open(worker->scope, "terms"), worker->query->env);
     uint32_t count;
-    Datum *fields = record_fields(call.scope, record->values, &count);
+    Datum *fields = record_fields(call.scope, item->lost, &count);
 
     if (count != index->index->columns_count)
-        FAIL(worker->ctx, E_INDEX_CORRUPTED, "an index has a malformed pending deletion");
+        TRY(malformed(worker->ctx));
     strbuf_clear(&index->keys.bytes);
     for (uint32_t i = 0; i < count; i++) {
         Datum value = fields[i];
 
-        if (value.type.oid == OID_NUMERIC && !value.is_null) /* a record does not hold it scaled */
+        if (value.type.oid == OID_NUMERIC &&
+            !value.is_null) /* a row value does not hold it scaled */
             TRY(cast_datum(call.ctx, call.scope, &fields[i], index->index->columns[i].key.type,
                            false, NULL, &value));
-        TRY(inverted_append_value(&call, index, i, &value, record->row_key));
+        TRY(inverted_append_value(&call, index, i, &value, item->row_key));
     }
     TRY(add_candidates(worker, strbuf_str(&index->keys.bytes), false, out));
 done:
@@ -432,28 +455,31 @@ static int compare_candidates(const void *a, const void *b)
     return order ? order : right->is_live - left->is_live;
 }
 
-static Status find_stale_entries(Records *self)
+/* The keys of the items' stale entries, ascending, in the worker's batch scope. REQUIRES: the items
+ * are in order. */
+static Status find_stale_entries(IndexRows *rows, const Snapshot *snapshot, const ItemList *items,
+                                 KeyList *out)
 {
     Status st = OK;
-    Worker *worker = self->rows->writer.worker;
+    Worker *worker = rows->writer.worker;
     CandidateList all = {0};
 
-    if (self->all.count == 0)
+    if (items->count == 0)
         return OK;
-    TRY(add_live_entries(self, &all));
-    for (uint32_t i = 0; i < self->all.count; i++) {
+    TRY(add_live_entries(rows, snapshot, items, &all));
+    for (uint32_t i = 0; i < items->count; i++) {
+        const Item *item = &items->data[i];
+
         TRY(ctx_check_cancel(worker->ctx));
-        const Record *record = &self->all.data[i];
-        if (str_equal(str_make(record->values.ptr, MIN(record->values.len, TERMS_MARK.len)),
-                      TERMS_MARK))
-            TRY(add_term_entries(worker, record, &all));
+        if (str_equal(str_make(item->lost.ptr, MIN(item->lost.len, TERMS_MARK.len)), TERMS_MARK))
+            TRY(add_term_entries(worker, item, &all));
         else
-            TRY(add_value_entries(self->rows, record, &all));
+            TRY(add_value_entries(rows, item, &all));
     }
     TRY(sort_array(worker->ctx, all.data, all.count, sizeof *all.data, compare_candidates));
     for (uint32_t i = 0; i < all.count; i++) {
         if (!all.data[i].is_live && (i == 0 || !str_equal(all.data[i].key, all.data[i - 1].key)))
-            array_push(worker->batch, &self->stale, all.data[i].key);
+            array_push(worker->batch, out, all.data[i].key);
     }
 done:
     return st;
@@ -468,29 +494,63 @@ typedef struct Cleaner {
     Scope *position; /* has rest.low */
 } Cleaner;
 
-/* INDEX-1: keeps the records whose rows stay as the snapshot shows them until the commit. */
-static Status lock_rows(Cleaner *self, Records *records)
+/* One transaction's work, in the worker's batch scope. */
+typedef struct CleaningStep {
+    KeyList records;
+    ItemList items;                /* of those records */
+    size_t read_items, read_bytes; /* also of the records that it skips */
+} CleaningStep;
+
+/* INDEX-1: takes the record if all its rows stay as the snapshot shows them until the commit. */
+static Status take_record(Cleaner *self, CleaningStep *step, Str key, Str record)
 {
     Status st = OK;
     const RowWriter *writer = &self->rows->writer;
-    uint32_t kept = 0;
-    bool is_locked = false;
-    Str locked = {0};
+    Worker *worker = writer->worker;
+    RelationId table = writer->table->relation_id;
+    uint32_t first = step->items.count;
+    bool is_locked = true;
 
-    if (relation_is_sharded(writer->table->relation_id))
-        return OK;
-    for (uint32_t i = 0; i < records->all.count; i++) {
-        KeyPlace at = {writer->table->relation_id, records->all.data[i].row_key};
-
-        if (!str_equal(at.key, locked))
-            TRY(txn_try_freeze_key(writer->worker->ctx, writer->txn, &at, &is_locked));
-        locked = at.key;
-        if (is_locked)
-            records->all.data[kept++] = records->all.data[i];
+    TRY(copy_data(worker, key, &key));
+    TRY(copy_data(worker, record, &record));
+    TRY(add_items(worker->ctx, worker->batch, record, &step->items));
+    step->read_items += step->items.count - first;
+    step->read_bytes += record.len;
+    for (uint32_t i = first; is_locked && !relation_is_sharded(table) && i < step->items.count; i++)
+        TRY(txn_try_freeze_key(worker->ctx, writer->txn,
+                               &(KeyPlace){table, step->items.data[i].row_key}, &is_locked));
+    if (is_locked) {
+        array_push(worker->batch, &step->records, key);
+    } else {
+        self->request->skipped_count += step->items.count - first;
+        step->items.count = first;
     }
-    self->request->skipped_count += records->all.count - kept;
-    records->all.count = kept;
 done:
+    return st;
+}
+
+/* Reads records from the start of self->rest, which it advances. */
+static Status read_step(Cleaner *self, const Snapshot *snapshot, CleaningStep *step)
+{
+    Status st = OK;
+    Worker *worker = self->rows->writer.worker;
+    Scope *reading = scope_open(worker->batch, "records");
+    uint32_t count;
+    RawScan *scan;
+    Str key, record;
+
+    TRY(table_raw_scan_open(worker->ctx, reading, snapshot, self->rows->index.index->relation_id,
+                            self->rest, false, &scan));
+    for (;;) {
+        TRY(table_raw_scan_next(worker->ctx, scan, &key, &record, 1, &count));
+        if (count == 0 || step->read_items >= STEP_ITEMS || step->read_bytes >= STEP_BYTES)
+            break;
+        TRY(take_record(self, step, key, record));
+    }
+    scope_reset(self->position);
+    self->rest.low = count ? str_copy(self->position, key) : self->rest.high;
+done:
+    scope_close(reading);
     return st;
 }
 
@@ -499,16 +559,17 @@ static Status clean_step(Cleaner *self, Txn *txn, const Snapshot *snapshot)
     Status st = OK;
     Ctx *ctx = self->rows->writer.worker->ctx;
     RelationId relation = self->rows->index.index->relation_id;
-    Records records = {.rows = self->rows, .snapshot = snapshot};
+    CleaningStep step = {0};
+    KeyList stale = {0};
 
-    TRY(read_records(&records, self->position, &self->rest, false));
-    TRY(lock_rows(self, &records));
-    TRY(find_stale_entries(&records));
-    for (uint32_t i = 0; i < records.stale.count; i++)
-        TRY(txn_delete_unlocked(ctx, txn, relation, records.stale.data[i]));
-    for (uint32_t i = 0; i < records.all.count; i++)
-        TRY(txn_delete_unlocked(ctx, txn, relation, records.all.data[i].key));
-    self->request->cleaned_count += records.all.count;
+    TRY(read_step(self, snapshot, &step));
+    TRY(sort_array(ctx, step.items.data, step.items.count, sizeof(Item), compare_items));
+    TRY(find_stale_entries(self->rows, snapshot, &step.items, &stale));
+    for (uint32_t i = 0; i < stale.count; i++)
+        TRY(txn_delete_unlocked(ctx, txn, relation, stale.data[i]));
+    for (uint32_t i = 0; i < step.records.count; i++)
+        TRY(txn_delete_unlocked(ctx, txn, relation, step.records.data[i]));
+    self->request->cleaned_count += step.items.count;
 done:
     return st;
 }
@@ -554,7 +615,7 @@ Status pending_clean(IndexRows *rows, PendingCleaning *cleaning)
     if (last.len == 0)
         goto done;
     self.rest.high = str_make(last.ptr, last.len + 1); /* with the copy's terminator */
-    while (!is_empty(&self.rest) && cleaning->cleaned_count < cleaning->records_max) {
+    while (!is_empty(&self.rest) && cleaning->cleaned_count < cleaning->rows_max) {
         Timestamp ts = 0;
 
         TRY(ctx_check_cancel(worker->ctx));
@@ -570,24 +631,131 @@ done:
 
 /* A stale entry may be gone: small updates remove entries at once, and so does cleaning another
  * record. */
-static Status sum_stored(const Records *records, EntrySum *sum)
+static Status sum_stored(const IndexRows *rows, const KeyList *stale, EntrySum *sum)
 {
     Status st = OK;
-    Worker *worker = records->rows->writer.worker;
+    Worker *worker = rows->writer.worker;
     Str *values = scope_new_array(worker->batch, Str, BATCH_ROWS_MAX);
     bool found[BATCH_ROWS_MAX];
 
-    for (uint32_t first = 0; first < records->stale.count; first += BATCH_ROWS_MAX) {
-        uint32_t count = MIN(records->stale.count - first, (uint32_t)BATCH_ROWS_MAX);
+    for (uint32_t first = 0; first < stale->count; first += BATCH_ROWS_MAX) {
+        uint32_t count = MIN(stale->count - first, (uint32_t)BATCH_ROWS_MAX);
 
         TRY(ctx_check_cancel(worker->ctx));
-        TRY(table_get_each(worker->ctx, worker->batch, records->snapshot,
-                           records->rows->index.index->relation_id, records->stale.data + first,
-                           count, values, found));
+        TRY(table_get_each(worker->ctx, worker->batch, worker->query->env->snapshot,
+                           rows->index.index->relation_id, stale->data + first, count, values,
+                           found));
         for (uint32_t i = 0; i < count; i++) {
             if (found[i])
-                entry_sum_add(sum, records->stale.data[first + i], values[i]);
+                entry_sum_add(sum, stale->data[first + i], values[i]);
         }
+    }
+done:
+    return st;
+}
+
+/* A stale entry counts once, so the items of a row key must be seen together, though they lie in
+ * any records. They are partitioned by that key's hash. */
+typedef struct Check {
+    IndexRows *rows;
+    EntrySum *sum;
+    Scope *scope; /* of one partition */
+    uint64_t partitions_count;
+} Check;
+
+static Status open_records(const Check *self, RawScan **out)
+{
+    const Worker *worker = self->rows->writer.worker;
+
+    scope_reset(self->scope);
+    return table_raw_scan_open(worker->ctx, self->scope, worker->query->env->snapshot,
+                               self->rows->index.index->relation_id, records_range(self->scope),
+                               false, out);
+}
+
+/* Also chooses the number of partitions. */
+static Status sum_records(Check *self)
+{
+    Status st = OK;
+    Ctx *ctx = self->rows->writer.worker->ctx;
+    uint64_t bytes = 0;
+    uint32_t count;
+    RawScan *scan;
+    Str key, record;
+
+    TRY(open_records(self, &scan));
+    for (;;) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(table_raw_scan_next(ctx, scan, &key, &record, 1, &count));
+        if (count == 0)
+            break;
+        entry_sum_add(self->sum, key, record);
+        bytes += record.len;
+    }
+    self->partitions_count = (bytes + CHECK_BYTES - 1) / CHECK_BYTES;
+done:
+    return st;
+}
+
+static Status read_partition(const Check *self, uint64_t partition, ItemList *out)
+{
+    Status st = OK;
+    Ctx *ctx = self->rows->writer.worker->ctx;
+    ItemList items = {0};
+    uint32_t count;
+    RawScan *scan;
+    Str key, record;
+
+    TRY(open_records(self, &scan));
+    for (;; items.count = 0) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(table_raw_scan_next(ctx, scan, &key, &record, 1, &count));
+        if (count == 0)
+            break;
+        TRY(add_items(ctx, self->scope, record, &items));
+        for (const Item *item = items.data; item < items.data + items.count; item++) {
+            if (hash_str(item->row_key) % self->partitions_count != partition)
+                continue;
+            TRY(scope_charge(ctx, self->scope,
+                             2 * sizeof *item + item->row_key.len + item->lost.len));
+            array_push(
+                self->scope, out,
+                ((Item){str_copy(self->scope, item->row_key), str_copy(self->scope, item->lost)}));
+        }
+    }
+    TRY(sort_array(ctx, out->data, out->count, sizeof *out->data, compare_items));
+done:
+    return st;
+}
+
+/* The items from `first` on that make a step, with all those of its last row key. */
+static ItemList step_from(const ItemList *all, uint32_t first)
+{
+    uint32_t end = first;
+
+    for (size_t bytes = 0; end < all->count; bytes += all->data[end++].lost.len) {
+        if ((end - first >= STEP_ITEMS || bytes >= STEP_BYTES) &&
+            compare_items(&all->data[end - 1], &all->data[end]) != 0)
+            break;
+    }
+    return (ItemList){.data = all->data + first, .count = end - first};
+}
+
+static Status sum_partition(const Check *self, uint64_t partition)
+{
+    Status st = OK;
+    Worker *worker = self->rows->writer.worker;
+    ItemList all = {0};
+
+    TRY(read_partition(self, partition, &all));
+    for (uint32_t first = 0; first < all.count;) {
+        ItemList items = step_from(&all, first);
+        KeyList stale = {0};
+
+        TRY(find_stale_entries(self->rows, worker->query->env->snapshot, &items, &stale));
+        TRY(sum_stored(self->rows, &stale, self->sum));
+        scope_reset(worker->batch);
+        first += items.count;
     }
 done:
     return st;
@@ -596,20 +764,13 @@ done:
 Status pending_sum_leftovers(IndexRows *rows, EntrySum *sum)
 {
     Status st = OK;
-    Worker *worker = rows->writer.worker;
-    Scope *position = scope_open(worker->scope, "leftovers");
-    KeyRange rest = records_range(worker->scope);
+    Check self = {rows, sum, scope_open(rows->writer.worker->scope, "leftovers"), 0};
 
-    while (index_may_defer(rows->index.index) && !is_empty(&rest)) {
-        Records records = {.rows = rows, .snapshot = worker->query->env->snapshot};
-
-        TRY(read_records(&records, position, &rest, true));
-        TRY(find_stale_entries(&records));
-        TRY(sum_stored(&records, sum));
-        for (uint32_t i = 0; i < records.all.count; i++)
-            entry_sum_add(sum, records.all.data[i].key, records.all.data[i].values);
-        scope_reset(worker->batch);
-    }
+    if (index_may_defer(rows->index.index))
+        TRY(sum_records(&self));
+    for (uint64_t i = 0; i < self.partitions_count; i++)
+        TRY(sum_partition(&self, i));
 done:
+    scope_close(self.scope);
     return st;
 }

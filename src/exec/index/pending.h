@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Deferred deletion from inverted indexes. A deleted row leaves its entries, which searches discard
-// when they fetch the row, and writes one pending record with its indexed values. An update writes
-// one with the terms that the row loses. Cleaning removes the stale entries and the record. One
+// Deferred deletion from inverted indexes. Deleted rows leave their entries, which searches discard
+// when they fetch the row, and share a pending record with their indexed values. An updated row
+// gets one with the terms that it loses. Cleaning removes the stale entries and the record. One
 // thread.
 #ifndef DBASPOT_EXEC_INDEX_PENDING_H
 #define DBASPOT_EXEC_INDEX_PENDING_H
@@ -29,9 +29,9 @@ Status pending_keep_row_ids(RowWriter *writer);
 /* A request to clean, and its outcome, which adds up over several indexes. */
 typedef struct PendingCleaning {
     TxnManager *txns;
-    uint64_t records_max;   /* it stops after about so many */
-    uint64_t cleaned_count; /* records */
-    uint64_t skipped_count; /* records of keys that were being written */
+    uint64_t rows_max;      /* it stops after about so many */
+    uint64_t cleaned_count; /* rows */
+    uint64_t skipped_count; /* rows in records with a key that was being written */
 } PendingCleaning;
 
 /* Cleans the records that exist now, in short transactions of its own, and waits for no row lock.
