@@ -309,6 +309,42 @@ def test_a_domain_is_checked_on_the_rows_that_the_view_has_now(program):
             client.rows("rollback")
 
 
+def test_a_filter_on_groups_skips_the_changes_to_others(program):
+    """The row of group 9 cannot be computed. So no fold succeeds, and a reader that applies its change fails."""
+    query = "select count(*) c, tag, g, 1000 / sum(n) q, min(n) lo from t {} group by g, tag having count(*) < 9"
+    choices = random.Random(SEED)
+    with wire.Server(program) as server, Client(server) as client:
+        client.rows("create table t (id int primary key, g int, tag text, n int)")
+        client.rows("insert into t select i, nullif(i % 7, 6), 't' || i % 2, i from generate_series(1, 60) i")
+        client.rows(CREATE.format("v", query.format("")))
+        client.rows("insert into t values (0, 9, 'bad', 0)")
+        client.rows("prepare one (int) as select * from v where g = $1 order by tag")
+        for i in range(61, 161):
+            g, other = choices.randrange(6), choices.randrange(1, i)
+            client.rows(choices.choice([f"insert into t values ({i}, {g}, 't1', {i})", f"delete from t where id = {other}",
+                                        f"update t set g = {g}, tag = 't0' where id = {other}"]))
+            for where in f"g = {g}", f"g in (1, {g}) and c > 3", f"g < {g} or g is null", "tag = 't0' and lo > 4":
+                expected = client.rows(f"select * from ({query.format('where id > 0')}) v where {where} order by g, tag")
+                expect(client.rows(f"select * from v where {where} order by g, tag") == expected, where)
+            expect(client.rows(f"execute one ({g})") == client.rows(query.format(f"where g = {g}") + " order by tag"), "a parameter")
+        for rest in "where c = 1", "where g = 1 or c = 1", "where g = 1 and 1 / c = 1", "where g = 1 and c > (select min(c) from v)":
+            expect(wire.error_of(client.run(f"select * from v {rest}")) == "22012", f"{rest} has left out a change")
+
+
+def test_short_reads_after_few_and_many_changes(program):
+    """They start on the event loop, and move to the pool if the changes are many or need a long plan."""
+    choices = random.Random(SEED)
+    with wire.Server(program) as server, Client(server) as client:
+        for statement in schema():
+            client.rows(statement)
+        for i in range(80):
+            client.run(change(choices) if i % 20 else f"insert into a select i, i % 5, i from generate_series({i + 1}000, {i + 2}500) i")
+            for name, query in VIEWS.items():
+                rest = f"v where g = {i % 5}"
+                found = client.rows(f"select * from {name} {rest}")
+                expect(sorted(map(str, found)) == sorted(map(str, client.rows(f"select * from ({query}) {rest}"))), f"{name} differs")
+
+
 def test_a_transaction_that_alternates_writes_and_reads(program):
     """Each read extends the overlay of the one before, unless a rollback or a cursor is in the way."""
     writes = ["insert into a values ({i}, {g}, {n}, {n}.5, {n}, 's{n}')", "insert into b values ({i}, {g}, {n}, '1 day')",

@@ -163,6 +163,8 @@ Status groups_add(Maintenance *m, const Batch *batch, const int8_t *signs)
     }
     for (uint32_t row = 0; row < batch->rows_count; row++) {
         Group **group = table ? (void *)(tuples[row] + table->layout.extra_at) : &total;
+        if (signs[row] == 0)
+            continue;
         if (*group == NULL)
             TRY(find_group(m, batch, row, group));
         TRY(accumulate(m->groups, *group, batch, row, signs[row]));

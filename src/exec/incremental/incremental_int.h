@@ -40,8 +40,10 @@ typedef struct Maintenance {
     KeyRange log;
     const Snapshot *log_snapshot;
     uint64_t last_row_id;
-    bool rebuilds;   /* the view is computed from its tables alone */
-    ViewQuery shape; /* never run */
+    bool rebuilds;      /* the view is computed from its tables alone */
+    bool is_on_loop;    /* on an event loop: more than a little work raises STATUS_TO_POOL */
+    const Plan *reader; /* a scan whose filters tell which groups matter; NULL: all do */
+    ViewQuery shape;    /* never run */
     RowCodec *codec;
     StrBuf key, value;
     StrMap *changes; /* by group key or by row */
@@ -99,12 +101,20 @@ Status view_store_get(Maintenance *m, uint64_t row_id, Str *out);
 /* Changes a row and its index entries; either version may lack a pointer. */
 Status view_store_replace(Maintenance *m, uint64_t row_id, Str old, Str row);
 
+// --- wanted_groups.c ----------------------------------------------------------------------------
+
+/* The statement's scan of the view, if it can be Maintenance.reader; else NULL. */
+const Plan *wanted_groups_scan(const PlannedStatement *statement, const Table *view);
+/* Sets the sign to 0 for the rows of the aggregate's input whose groups m->reader discards. */
+Status wanted_groups_select(Maintenance *m, const Batch *batch, int8_t *signs);
+
 // --- plain_rows.c, groups.c: views without and with aggregation ---------------------------------
 
 /* signs[row] is 1 for an added row and -1 for a removed one. */
 Status plain_rows_add(Maintenance *m, const Batch *batch, const int8_t *signs);
 Status plain_rows_finish(Maintenance *m);
 Status groups_open(Maintenance *m);
+/* Rows with the sign 0 are skipped. */
 Status groups_add(Maintenance *m, const Batch *batch, const int8_t *signs);
 Status groups_finish(Maintenance *m);
 

@@ -8,6 +8,7 @@
 /* With more changed scans the terms cost more than computing the view anew. */
 #define CHANGED_SCANS_MAX 7
 #define LOG_CHUNK_BYTES   ((size_t)8 << 20)
+#define LOOP_LOG_BYTES    ((size_t)8 << 10)
 #define STATE_FORMAT      1
 
 static const char meta_key = STATE_META;
@@ -30,7 +31,10 @@ static Status add_rows(void *arg, Ctx *ctx UNUSED, const Batch *batch)
             negative ^= vector_at(&batch->columns[i], uint8_t, row);
         signs[row] = negative ? -1 : 1;
     }
-    return (m->shape.aggregate ? groups_add : plain_rows_add)(m, batch, signs);
+    if (m->shape.aggregate == NULL)
+        return plain_rows_add(m, batch, signs);
+    Status st = m->reader && batch->rows_count ? wanted_groups_select(m, batch, signs) : OK;
+    return st == OK ? groups_add(m, batch, signs) : st;
 }
 
 static const Batch *delta_of(const Maintenance *m, const Batch *deltas, uint32_t scan)
@@ -79,7 +83,10 @@ static Status add_log(Maintenance *m)
         Batch deltas[INCREMENTAL_SCANS_MAX] = {0};
         uint32_t changed = 0;
         scope_reset(scope);
-        TRY(change_log_read(m, scope, scan, LOG_CHUNK_BYTES, deltas, &is_last));
+        TRY(change_log_read(m, scope, scan, m->is_on_loop ? LOOP_LOG_BYTES : LOG_CHUNK_BYTES,
+                            deltas, &is_last));
+        if (m->is_on_loop && !is_last)
+            TRY(STATUS_TO_POOL);
         for (uint32_t i = 0; i < m->shape.scans_count; i++)
             changed |= (uint32_t)(delta_of(m, deltas, i)->rows_count > 0) << i;
         all_changed |= changed;
@@ -163,6 +170,10 @@ Status maintenance_run(Maintenance *m)
                                     : txn_savepoint(m->env.txn);
     Status st = attempt(m);
 
+    if (st != OK && m->is_on_loop && (st == STATUS_TO_POOL || rebuild_may_help(st))) {
+        error_clear(m->ctx);
+        return STATUS_TO_POOL;
+    }
     if (st != OK && !m->rebuilds && rebuild_may_help(st)) {
         error_clear(m->ctx);
         if (m->overlay)

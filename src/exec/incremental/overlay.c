@@ -116,17 +116,25 @@ done:
     return st;
 }
 
-/* An overlay hides the transaction's own writes, which exist if it created or refreshed the view.
- */
+/* Whether the transaction has created or refreshed the view. */
+static bool has_own_writes(const Maintenance *m)
+{
+    const Snapshot *snapshot = m->env.snapshot;
+    Str meta;
+
+    return snapshot->own && (writeset_has_relation(snapshot->own, m->view->relation_id) ||
+                             writeset_get(snapshot->own, m->state, str_make(&(char){STATE_META}, 1),
+                                          &meta) != WRITE_ABSENT);
+}
+
+/* An overlay hides the transaction's own writes. */
 static Status copy_own_writes(Maintenance *m, const SnapshotOverlay *relations)
 {
     Status st = OK;
     const Snapshot *snapshot = m->env.snapshot;
     WriteItem item;
 
-    if (!snapshot->own || (!writeset_has_relation(snapshot->own, m->view->relation_id) &&
-                           writeset_get(snapshot->own, m->state, str_make(&(char){STATE_META}, 1),
-                                        &item.row) == WRITE_ABSENT))
+    if (!has_own_writes(m))
         return OK;
     for (WriteIter *iter = writeset_iter_new(m->scope, snapshot->own);
          writeset_iter_next(iter, &item);) {
@@ -172,10 +180,19 @@ static Status extend(Maintenance *m, const Overlay *overlay, KeyRange own,
     return maintenance_run(m);
 }
 
-static Status bring_up(Maintenance *m, const SnapshotOverlay **list)
+static Status bring_up(Maintenance *m, const PlannedStatement *statement,
+                       const SnapshotOverlay **list)
 {
     Status st = OK;
     KeptOverlay *kept = find_kept(m);
+
+    /* A kept overlay would be lost by an attempt that gives up, and must serve any statement. */
+    m->is_on_loop = m->env.rows_sent && !*m->env.rows_sent;
+    if (m->is_on_loop &&
+        (kept || m->rebuilds || has_own_writes(m) || m->env.snapshot->no_fast_paths))
+        return STATUS_TO_POOL;
+    if (kept == NULL && !m->env.snapshot->no_fast_paths)
+        m->reader = wanted_groups_scan(statement, m->view);
     KeyRange own = kept ? change_log_own_range(m->scope, m->env.txn) : (KeyRange){0};
     bool extends = kept && may_extend(m, kept->overlay);
     Overlay *overlay = extends ? kept->overlay : overlay_new(m);
@@ -228,10 +245,8 @@ Status incremental_overlays(Ctx *ctx, Scope *scope, const PlannedStatement *stat
         if (!incremental_state_relation(object))
             continue;
         TRY(maintenance_open(ctx, scope, env, (const Table *)object, &m, &is_behind));
-        if (is_behind && env->rows_sent && !*env->rows_sent)
-            return STATUS_TO_POOL;
         if (is_behind)
-            TRY(bring_up(&m, out));
+            TRY(bring_up(&m, statement, out));
     }
 done:
     return st;

@@ -138,6 +138,8 @@ static Status run(Maintenance *m, ViewQuery *query, Plan *plan, ExprList outputs
     query->bind.snapshot_ts = snapshot_time(m->env.snapshot);
     TRY(sql_optimise(m->ctx, query->scope, &query->bind, catalog_storage(m->env.catalog),
                      statement));
+    if (m->is_on_loop && !statement->is_short && !statement->is_cheap)
+        return STATUS_TO_POOL;
     /* The statement that reads or refreshes the view is the one that is audited. */
     InternalStatement internal = {.plan = statement,
                                   .role = INTERNAL_CURRENT_ROLE,
