@@ -375,6 +375,8 @@ static void find_key_columns(Scope *scope, SortStage *self)
 
 Status build_sort(Query *query, const Plan *plan, Stage *to)
 {
+    if (nearest_limit_is_of_rounds(plan->sort.limit))
+        return build_nearest_rounds(query, plan, to);
     if (plan_merges_arms(plan))
         return build_merged_arms(query, plan, to);
     if (nearest_has_cut(plan))

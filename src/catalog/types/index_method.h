@@ -13,12 +13,14 @@ static inline bool index_is_inverted(const Index *index)
     return index_methods[index->method].inverted;
 }
 
+/* Whether its geometric columns have the terms of func/index/cells.h. Those of exclusion
+   constraints and of release 0.2.0 do not. */
+bool index_has_cells(const Index *index);
+/* For an index that is about to be built. Returns whether that changes its entries. */
+bool index_add_cells(Scope *scope, Index *index);
+
 /* Never NULL for an inverted index. */
-static inline const OpClass *index_opclass(const Index *index, uint32_t column)
-{
-    return opclass_of(index->method, index->columns[column].opclass,
-                      index->columns[column].key.type.oid);
-}
+const OpClass *index_opclass(const Index *index, uint32_t column);
 
 /* A collation; or an extension, through an operator class for a type that is not its own. */
 static inline bool index_uses(const Index *index, const Object *object)

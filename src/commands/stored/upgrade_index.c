@@ -2,10 +2,13 @@
 //
 // Release 0.1.0 read an index's literals under each writer's TimeZone and DateStyle, so its entries
 // may follow different readings. The index is rebuilt under one. So is an index that is not ordered
-// by its collation, or by another version of it, and one that calls a corrected function.
+// by its collation, or by another version of it, one that calls a corrected function, and a
+// geometric one without cells.
+#include "catalog/types/index_method.h"
 #include "commands/stored/stored.h"
 #include "commands/table/index_order.h"
 #include "sql/optimise/index_edition.h"
+#include "storage/format.h"
 
 static Status calls_corrected_function(Ddl *d, const Index *index, bool *out)
 {
@@ -49,6 +52,8 @@ static Status resolve(Ddl *d, const Object *index, Index **out)
     if (!index_edition_is_current(settled))
         TRY(calls_corrected_function(d, settled, &is_outdated));
     index_edition_set_current(d->scope, settled);
+    if (storage_has_current_format(catalog_storage(d->catalog)))
+        is_outdated |= index_add_cells(d->scope, settled);
     if (is_outdated)
         *out = settled;
 done:

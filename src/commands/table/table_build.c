@@ -19,6 +19,7 @@
 #include "commands/table/sharding.h"
 #include "sql/ident.h"
 #include "sql/optimise/index_edition.h"
+#include "storage/format.h"
 #include "types/equal_bytes.h"
 #include "types/ops.h"
 #include "types/range/range.h"
@@ -616,6 +617,8 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
     index->object.comment = spec->comment;
     ddl_settle_index_order(d, table, index);
     index_edition_set_current(d->scope, index);
+    if (storage_has_current_format(catalog_storage(d->catalog))) /* earlier releases write none */
+        index_add_cells(d->scope, index);
     if (spec->constraint)
         index->constraint_oid = catalog_new_oid(d->catalog);
     return index;

@@ -20,4 +20,7 @@ bool nearest_has_cut(const Plan *sort);
 /* Runs the sort with growing limits of its cut, until it has enough rows. */
 Status build_nearest_cut(Query *query, const Plan *sort, Stage *to);
 
+/* nearest_rounds.c. REQUIRES: nearest_limit_is_of_rounds(sort->sort.limit). */
+Status build_nearest_rounds(Query *query, const Plan *sort, Stage *to);
+
 #endif

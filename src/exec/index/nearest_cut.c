@@ -44,14 +44,8 @@ static Plan *copy_with_limit(Scope *scope, const Plan *plan, Expr *limit, bool i
     if (is_cut)
         copy->sort.limit = limit;
     const NearestPlan *search = plan->kind == PLAN_SCAN ? scan_neighbours(&plan->scan) : NULL;
-    if (search && nearest_limit_is_open(search->count)) {
-        TermPlan *terms = scope_new(scope, TermPlan);
-        *terms = *plan->scan.terms;
-        terms->nearest = scope_new(scope, NearestPlan);
-        *terms->nearest = *search;
-        terms->nearest->count = limit;
-        copy->scan.terms = terms;
-    }
+    if (search && nearest_limit_is_open(search->count))
+        copy->scan.terms = nearest_terms_with_count(scope, plan->scan.terms, limit);
     for (int i = 0; i < 2 && plan->children[i]; i++)
         copy->children[i] = copy_with_limit(scope, plan->children[i], limit, is_in_cut || is_cut);
     return copy;

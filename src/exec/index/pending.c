@@ -14,6 +14,7 @@
 #include "exec/fast_paths.h"
 #include "exec/index/inverted.h"
 #include "exec/scan.h"
+#include "func/index/cells.h"
 #include "storage/format.h"
 #include "storage/table/table_each.h"
 #include "storage/write/pressure.h"
@@ -48,8 +49,9 @@ bool index_may_defer(const Index *index)
     for (uint32_t i = 0; i < index->columns_count; i++) {
         const TermOps *terms = index_opclass(index, i)->terms;
 
-        /* These give a value one term, whose deletion costs no more than a record. */
-        if (terms != &scalar_terms && terms != &point_terms && terms != &interval_terms)
+        /* These give a value one or two terms, whose deletion costs no more than a record. */
+        if (terms != &scalar_terms && terms != &point_terms && terms != &cell_terms &&
+            terms != &interval_terms)
             return true;
     }
     return false;

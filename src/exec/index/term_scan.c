@@ -55,7 +55,7 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
     Status st;
 
     if (scan_sweep(scan))
-        st = point_sweep_run(query, self->table, sweep_limit(scan), &self->candidates);
+        st = cell_sweep_run(query, self->table, sweep_limit(scan), &self->candidates);
     else
         st = term_search_run(query, self->table->plan, candidates_limit(scan), &self->candidates);
     if (st != OK)

@@ -17,9 +17,9 @@ typedef struct Candidates {
 /* At most `limit` candidates, in query->scope. */
 Status term_search_run(Query *query, const Plan *scan, uint32_t limit, Candidates *out);
 
-/* point_sweep.c: the rows that the top-N sort above a scan_sweep() may keep. It gives up after
+/* cell_sweep.c: the rows that the top-N sort above a scan_sweep() may keep. It gives up after
    about `limit` entries. */
-Status point_sweep_run(Query *query, const ScanSource *table, uint32_t limit, Candidates *out);
+Status cell_sweep_run(Query *query, const ScanSource *table, uint32_t limit, Candidates *out);
 
 /* term_scan.c: a source that reads the candidates, or else behaves as `table_scan`. */
 Source *term_scan_new(Query *query, Source *table_scan);

@@ -3,7 +3,7 @@
 // Terms that are order-preserving keys: of scalars, of the elements of arrays, and of the left
 // edges of geometric values and cubes. See opclass.h.
 #include "func/datum_kernel.h"
-#include "func/index/opclass.h"
+#include "func/index/cells.h"
 #include "types/contrib/cube.h"
 #include "types/geometry/shape.h"
 #include "types/key.h"
@@ -88,8 +88,9 @@ static Status point_search(FuncCall *call, const char *op, const Datum *operand,
 
     if (isnan(extent.low) || isnan(extent.high))
         return search_between(call, ">", &least, &least, out);
-    if (strcmp(op, "&&") == 0 || strcmp(op, "@>") == 0)
-        return search_between(call, "<", &high, &high, out);
+    /* The terms below `least` are those of cells.h. */
+    if (strcmp(op, "&&") == 0 || strcmp(op, "@>") == 0 || strcmp(op, "<<") == 0)
+        return search_between(call, "=", &least, &high, out);
     if (strcmp(op, "<@") != 0)
         return search_between(call, op, &low, &high, out);
     Status st = search_between(call, "=", &low, &high, out);
@@ -97,7 +98,7 @@ static Status point_search(FuncCall *call, const char *op, const Datum *operand,
     return st == OK && isfinite(extent.low) ? search_between(call, "=", &least, &least, out) : st;
 }
 
-const TermOps point_terms = {" ~= << >> <@ @> && ", point_extract, point_search};
+const TermOps point_terms = {POINT_OPERATORS, point_extract, point_search};
 
 static Status add_elements(FuncCall *call, const Datum *array, Terms *out)
 {

@@ -38,6 +38,33 @@ bool nearest_limit_is_open(const Expr *limit)
     return limit && limit->kind == EXPR_FUNC && limit->func.info == &open_limit;
 }
 
+static const FuncInfo rounds_limit = {
+    .name = "rounds", .result = OID_INT8, .kernel = no_limit, .volatility = STABLE};
+
+Expr *nearest_rounds_limit(Scope *scope)
+{
+    Expr *limit = expr_new(scope, EXPR_FUNC, sql_type(OID_INT8), 0);
+
+    limit->func.info = &rounds_limit;
+    return limit;
+}
+
+bool nearest_limit_is_of_rounds(const Expr *limit)
+{
+    return limit && limit->kind == EXPR_FUNC && limit->func.info == &rounds_limit;
+}
+
+TermPlan *nearest_terms_with_count(Scope *scope, const TermPlan *terms, Expr *count)
+{
+    TermPlan *copy = scope_new(scope, TermPlan);
+
+    *copy = *terms;
+    copy->nearest = scope_new(scope, NearestPlan);
+    *copy->nearest = *terms->nearest;
+    copy->nearest->count = count;
+    return copy;
+}
+
 uint32_t vector_index_option(Str options, const char *name, uint32_t otherwise)
 {
     size_t length = strlen(name);

@@ -4,7 +4,8 @@
 // nearest rows that pass its filters, and the top-N sort above it ranks the rest exactly. If a join
 // or filter lies between the two, a second sort, the cut, stands directly above the scan. Its limit
 // is open, and the executor raises it until the upper sort has enough rows. The index is a vector
-// index, or an inverted one on points. Any thread.
+// index, or an geometric one with cells. Below row locks or WITH TIES, the sort has no number of
+// rows, and the executor searches such an index in rounds. Any thread.
 #ifndef DBASPOT_SQL_PLAN_NEAREST_H
 #define DBASPOT_SQL_PLAN_NEAREST_H
 
@@ -40,7 +41,7 @@ static inline NearestPlan *scan_nearest(const ScanPlan *scan)
     return search && search->point == NULL ? search : NULL;
 }
 
-/* A search through an index on points. It is exact, and keeps all ties. */
+/* A search through a geometric index. It is exact, and keeps all ties. */
 static inline NearestPlan *scan_sweep(const ScanPlan *scan)
 {
     NearestPlan *search = scan_neighbours(scan);
@@ -51,6 +52,11 @@ static inline NearestPlan *scan_sweep(const ScanPlan *scan)
 /* The open limit of a cut. Unless the executor replaces it, it is NULL, which keeps all rows. */
 Expr *nearest_open_limit(Scope *scope);
 bool nearest_limit_is_open(const Expr *limit);
+/* The same for a sort that runs in rounds, and for the counts of its sweeps. */
+Expr *nearest_rounds_limit(Scope *scope);
+bool nearest_limit_is_of_rounds(const Expr *limit);
+/* A copy of a scan's search, for another number of rows. */
+TermPlan *nearest_terms_with_count(Scope *scope, const TermPlan *terms, Expr *count);
 
 /* An option's value in an index's stored options. */
 uint32_t vector_index_option(Str options, const char *name, uint32_t otherwise);

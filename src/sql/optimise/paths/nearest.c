@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Follows the first key of each top-N sort down to a scan whose table has a vector index for it,
-// or an index on points. The sort stays, so the plan is right whether or not the executor uses the
+// or a geometric one. The sort stays, so the plan is right whether or not the executor uses the
 // index. A scan that another index makes selective is left alone. See sql/plan/nearest.h.
 #include "sql/optimise/paths/nearest.h"
 
+#include "func/index/cells.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/paths.h"
 #include "sql/plan/nearest.h"
-
-#include <math.h>
 
 #define IVFFLAT_LISTS_DEFAULT 100
 #define COST_SEARCH           300.0
@@ -20,6 +19,8 @@
 /* A cut does not pay if fewer of the scan's rows get through the joins above it. */
 #define JOINED_SHARE_MIN      0.01
 #define CANDIDATES_PER_ROW    4.0
+/* A sweep's reads of the index cost about as much as fetching so many rows. */
+#define SWEEP_ROWS            20.0
 
 typedef struct Wanted {
     Expr *key; /* over the columns of the plan at hand */
@@ -28,11 +29,12 @@ typedef struct Wanted {
     double input_rows; /* of the sort */
     bool has_ties;     /* further sort keys follow */
     bool is_cut;       /* a sort by this key alone will choose among the rows */
+    bool is_exact;     /* no vector index will do */
 } Wanted;
 
-static bool holds_points(const Index *index, uint32_t column)
+static bool holds_cells(const Index *index, uint32_t column)
 {
-    return index_is_inverted(index) && index_opclass(index, column)->type == OID_POINT;
+    return index_is_inverted(index) && index_opclass(index, column)->terms == &cell_terms;
 }
 
 static bool serves_distances(const Index *index)
@@ -40,7 +42,7 @@ static bool serves_distances(const Index *index)
     bool serves = index_methods[index->method].nearest;
 
     for (uint32_t i = 0; !serves && i < index->columns_count; i++)
-        serves = holds_points(index, i);
+        serves = holds_cells(index, i);
     return serves;
 }
 
@@ -82,19 +84,22 @@ static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, u
                            const Expr *key)
 {
     const OpClass *opclass = index_opclass(index, column);
-    const char *name = holds_points(index, column)
+    const char *name = holds_cells(index, column)
                            ? "<->"
                            : str_to_c(o->scope, str_trim(str_from(opclass->terms->operators)));
+    Oid other = holds_cells(index, column) ? OID_POINT : opclass->type;
 
     if (key->kind != EXPR_FUNC ||
-        key->func.info != operator_exact(name, opclass->type, opclass->type)->func)
+        (key->func.info != operator_exact(name, opclass->type, other)->func &&
+         key->func.info != operator_exact(name, other, opclass->type)->func))
         return NULL;
     const Expr *indexed = index_column_expr(o, scan, index, column);
     IdSet own = idset_of_plan(o->scope, scan);
     for (int side = 0; indexed && side < 2; side++) {
         Expr *operand = key->args[!side];
-        if (index_exprs_match(key->args[side], indexed) && !expr_uses(o, operand, &own) &&
-            !expr_is_volatile(operand))
+        if (index_exprs_match(key->args[side], indexed) &&
+            (other != OID_POINT || operand->type.oid == OID_POINT) &&
+            !expr_uses(o, operand, &own) && !expr_is_volatile(operand))
             return operand;
     }
     return NULL;
@@ -153,16 +158,16 @@ static bool use_vector_index(Optimiser *o, Plan *plan, const Index *index, Wante
     return true;
 }
 
-/* A sweep fetches all rows in a strip that is as wide as the circle around the wanted ones. */
+/* A sweep fetches the rows in the circle around the wanted ones. */
 static double sweep_cost(Optimiser *o, const Plan *plan, Wanted wanted)
 {
     const Table *table = plan->scan.table;
-    double strip = table_size(o, table)->rows * sqrt(wanted.rows / MAX(plan->rows_estimate, 1));
+    double circle = table_size(o, table)->rows * wanted.rows / MAX(plan->rows_estimate, 1);
     double each = access_lookup_cost(o, plan);
 
     if (relation_is_sharded(table->relation_id))
         each += 2 * COST_REMOTE_ROW;
-    return strip * each;
+    return (circle + SWEEP_ROWS) * each;
 }
 
 static bool sweep_pays(Optimiser *o, const Plan *plan, Wanted wanted)
@@ -170,14 +175,14 @@ static bool sweep_pays(Optimiser *o, const Plan *plan, Wanted wanted)
     return sweep_cost(o, plan, wanted) < plan->cost + plan->rows_estimate * COST_DISTANCE;
 }
 
-static bool use_point_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
+static bool use_cell_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
 {
     /* A cut drops some of the ties that further sort keys choose from. */
     if (plan->scan.method != SCAN_FULL || (wanted.is_cut && wanted.has_ties) ||
         !index_is_readable(index) || !(paths_are_forced(o) || sweep_pays(o, plan, wanted)))
         return false;
     for (uint32_t i = 0; i < index->columns_count; i++) {
-        NearestPlan *search = holds_points(index, i) ? add_search(o, plan, index, i, wanted) : NULL;
+        NearestPlan *search = holds_cells(index, i) ? add_search(o, plan, index, i, wanted) : NULL;
         if (search) {
             search->point = index_column_expr(o, plan, index, i);
             return true;
@@ -189,8 +194,8 @@ static bool use_point_index(Optimiser *o, Plan *plan, const Index *index, Wanted
 static bool use_index(Optimiser *o, Plan *plan, const Index *index, Wanted wanted)
 {
     if (index_methods[index->method].nearest)
-        return use_vector_index(o, plan, index, wanted);
-    return serves_distances(index) && use_point_index(o, plan, index, wanted);
+        return !wanted.is_exact && use_vector_index(o, plan, index, wanted);
+    return serves_distances(index) && use_cell_index(o, plan, index, wanted);
 }
 
 /* Through nodes that drop no row. Returns whether some scan now searches; adds to *saved. */
@@ -284,6 +289,43 @@ static void choose_for_sort(Optimiser *o, Plan *sort)
     }
 }
 
+static bool reads_shards(const Plan *plan)
+{
+    if (plan == NULL)
+        return false;
+    if (plan->kind == PLAN_SCAN)
+        return relation_is_sharded(plan->scan.table->relation_id);
+    return reads_shards(plan->children[0]) || reads_shards(plan->children[1]);
+}
+
+/* Row locks may drop rows, and WITH TIES adds some, so the sort below them has no limit. */
+static void choose_for_limit(Optimiser *o, Plan *limit)
+{
+    Plan *sort = limit->children[0];
+    double saved = 0;
+
+    while (sort->kind == PLAN_PROJECT || sort->kind == PLAN_LOCK_ROWS)
+        sort = sort->children[0];
+    if (sort->kind != PLAN_SORT || sort->sort.limit || sort->sort.offset ||
+        !sort->sort.keys_count || sort->sort.presorted || sort->sort.has_sorted_arms ||
+        sort->sort.keys[0].descending || sort->sort.keys[0].nulls_first || reads_shards(sort) ||
+        plan_is_volatile(sort))
+        return;
+    Wanted wanted = {.key = sort->sort.keys[0].expr,
+                     .count = nearest_rounds_limit(o->scope),
+                     .rows = wanted_rows(limit->limit.limit, limit->limit.offset),
+                     .has_ties = sort->sort.keys_count > 1,
+                     .is_exact = true};
+    if (wanted.rows == 0 || !search_below(o, sort->children[0], wanted, &saved))
+        return;
+    sort->sort.limit = wanted.count;
+    double cost = sort->children[0]->cost + sort->children[0]->rows_estimate * COST_TOP_ROW;
+    for (Plan *above = limit; above != sort->children[0]; above = above->children[0]) {
+        above->cost = cost;
+        above->rows_estimate = MIN(above->rows_estimate, sort->children[0]->rows_estimate);
+    }
+}
+
 /* Returns the cost saved. */
 static double choose_each(Optimiser *o, Plan *plan)
 {
@@ -295,8 +337,11 @@ static double choose_each(Optimiser *o, Plan *plan)
         plan->cost = plan->children[0]->cost + plan->rows_estimate * COST_OUTPUT_ROW;
     else if (saved > 0)
         pass_saving(plan, saved);
-    if (plan->kind == PLAN_SORT && plan->sort.limit && plan->sort.keys_count)
+    if (plan->kind == PLAN_SORT && plan->sort.limit && plan->sort.keys_count &&
+        !nearest_limit_is_of_rounds(plan->sort.limit))
         choose_for_sort(o, plan);
+    if (plan->kind == PLAN_LIMIT && !plan->limit.drops_repeats)
+        choose_for_limit(o, plan);
     return before - plan->cost;
 }
 
