@@ -94,5 +94,20 @@ def test_a_table_becomes_sharded_with_pending_deletions(program):
         expect_odd_rows(cluster)
 
 
+def test_the_nearest_shapes_of_a_sharded_table(program):
+    with ShardedCluster(program) as cluster:
+        cluster.rows("CREATE TABLE t (k int PRIMARY KEY, c circle) WITH (shards = 3)")
+        cluster.rows("CREATE INDEX near ON t USING gist (c)")
+        cluster.rows("INSERT INTO t SELECT i, circle(point(i * 7919 % 1009, i % 997), i % 3) FROM generate_series(1, 8000) i")
+        cluster.rows("ANALYZE t")
+        query = "SELECT k FROM t ORDER BY (c <-> point(500, 500)) {}, k LIMIT 4 {}"
+        for node in cluster.roles()[:2]:
+            with node.connect() as client:
+                client.rows("SET dbaspot.fast_paths = force")
+                expect("near" in str(client.rows("EXPLAIN " + query.format("", ""))), "the index is not used")
+                for locking in "", "FOR UPDATE":
+                    expect_equal(client.rows(query.format("", locking)), client.rows(query.format("+ 0", "")))
+
+
 if __name__ == "__main__":
     wire.main()
