@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks the arguments, and turns identities into records. See object_address.h.
+// Checks the arguments, and turns identities into records. All calls of one transaction share a
+// reader of the catalogs. See object_address.h.
 #include "commands/introspect/object_address.h"
 
 #include "base/map.h"
