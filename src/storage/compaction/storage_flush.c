@@ -22,7 +22,6 @@
 #define CACHE_SHARE_MIN      6
 /* While scans lack room, flushed layers keep only one in so many bytes of it. */
 #define CONTESTED_SHARE      4
-#define LEVEL0_FILES_MAX     40
 #define COMPACTION_BYTES_MAX ((uint64_t)64 << 30)
 
 size_t storage_layers_bytes_locked(const Storage *storage)
@@ -163,6 +162,21 @@ done:
     return st;
 }
 
+static void announce_size(const Flush *flush)
+{
+    uint64_t versions = 0, bytes = 0;
+
+    for (uint32_t i = 0; i < flush->count; i++) {
+        RelationId *ids;
+        uint32_t count = generation_relations(flush->generations[i], flush->garbage.scope, &ids);
+
+        for (uint32_t j = 0; j < count; j++)
+            versions += generation_relation_versions(flush->generations[i], ids[j]);
+        bytes += generation_bytes(flush->generations[i]);
+    }
+    wos_loader_expect(flush->loader, versions, bytes);
+}
+
 static Status write_flush(Ctx *ctx, Storage *storage, Flush *flush)
 {
     Status st = OK;
@@ -180,6 +194,7 @@ static Status write_flush(Ctx *ctx, Storage *storage, Flush *flush)
     spec.manifest = storage_manifest(storage);
     flush->garbage.scope = scope_open(NULL, "garbage");
     TRY(wos_loader_open(ctx, storage->wos, &flush->loader));
+    announce_size(flush);
     if (storage_has_current_format(storage))
         wos_loader_pack_rows(flush->loader);
     TRY(storage_merge(ctx, storage, &spec));
@@ -241,7 +256,7 @@ static void weigh_debt(Storage *storage)
     if (!storage->wos)
         return;
     wos_stats(storage->wos, &stats);
-    uint64_t files = stats.level0_files * 1000 / LEVEL0_FILES_MAX;
+    uint64_t files = stats.level0_files * 1000 / WOS_LEVEL0_FILES_MAX;
     uint64_t bytes = stats.compaction_bytes / (COMPACTION_BYTES_MAX / 1000);
     atomic_store(&storage->debt_permille, (uint32_t)MIN(MAX(files, bytes), (uint64_t)1000));
 }

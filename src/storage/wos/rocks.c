@@ -240,6 +240,7 @@ struct WosLoader {
     uint64_t file_bytes;
     bool ingested;
     bool packs_rows;
+    bool is_small;
     StrBuf packed;
     StrBuf key;
     StrBuf last; /* relation and key last put: versions of one key stay in one file */
@@ -259,6 +260,15 @@ Status wos_loader_open(Ctx *ctx, Wos *wos, WosLoader **out)
     strbuf_init_in(&loader->packed, scope);
     *out = loader;
     return OK;
+}
+
+void wos_loader_expect(WosLoader *loader, uint64_t versions, uint64_t bytes)
+{
+    /* The cache has up to 64 shards of at least 512 kB, and they must fit one with ease. */
+    size_t room = MAX(rocksdb_cache_get_capacity(loader->wos->cache) / 128, (size_t)128 << 10);
+    uint64_t filter_bytes = 2 * versions, index_bytes = bytes / 100;
+
+    loader->is_small = filter_bytes + index_bytes <= room;
 }
 
 void wos_loader_pack_rows(WosLoader *loader)
@@ -285,7 +295,8 @@ static Status begin_file(Ctx *ctx, WosLoader *loader)
     char *path = scope_printf(loader->scope, "%s/load-%llu.sst", wos->dir,
                               (unsigned long long)atomic_fetch_add(&wos->files_made, 1));
 
-    loader->writer = rocksdb_sstfilewriter_create(loader->env_options, wos->writer_options);
+    loader->writer = rocksdb_sstfilewriter_create(
+        loader->env_options, loader->is_small ? wos->small_writer_options : wos->writer_options);
     array_push(loader->scope, &loader->paths, path);
     loader->file_bytes = 0;
     rocksdb_sstfilewriter_open(loader->writer, path, &error);

@@ -28,6 +28,7 @@ struct Wos {
     rocksdb_options_t *db_options;
     rocksdb_options_t *rows_options;
     rocksdb_options_t *writer_options;
+    rocksdb_options_t *small_writer_options; /* the filter and the index are in one piece */
     rocksdb_options_t *meta_options;
     rocksdb_comparator_t *comparator;
     rocksdb_cache_t *cache;

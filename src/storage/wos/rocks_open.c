@@ -19,8 +19,9 @@
 
 enum { LEVELS = 7, FILTER_BITS = 10 };
 enum { REOPEN_TRIES = 20, ERROR_BYTES_MAX = 2048 };
-#define REOPEN_WAIT_NS INT64_C(50000000) /* for all to leave, each time */
-#define REOPEN_REST_NS INT64_C(5000000)  /* in which they may enter */
+#define BASE_LEVEL_BYTES ((size_t)4 * ROCKS_FILE_BYTES)
+#define REOPEN_WAIT_NS   INT64_C(50000000) /* for all to leave, each time */
+#define REOPEN_REST_NS   INT64_C(5000000)  /* in which they may enter */
 
 static Status raise_error(Ctx *ctx, const char *error)
 {
@@ -211,7 +212,7 @@ static rocksdb_compactionfilter_t *filter_make(void *state,
 
 /* --- opening --------------------------------------------------------------------------------- */
 
-static rocksdb_block_based_table_options_t *table_options(Wos *wos)
+static rocksdb_block_based_table_options_t *table_options(Wos *wos, bool is_small)
 {
     rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
 
@@ -225,6 +226,8 @@ static rocksdb_block_based_table_options_t *table_options(Wos *wos)
     rocksdb_block_based_options_set_filter_policy(
         table, rocksdb_filterpolicy_create_bloom_full(FILTER_BITS));
     rocksdb_block_based_options_set_whole_key_filtering(table, 0);
+    if (is_small)
+        return table;
     /* A whole index or filter may not fit a shard of the cache. Each look-up would then read it. */
     rocksdb_block_based_options_set_index_type(
         table, rocksdb_block_based_table_index_type_two_level_index_search);
@@ -232,21 +235,23 @@ static rocksdb_block_based_table_options_t *table_options(Wos *wos)
     return table;
 }
 
-/* A compaction of level 0 rewrites the whole next level, so it waits for more files if they are
-   small. Each of them costs a look-up a little, and twice as many would delay commits. */
+/* A compaction of level 0 rewrites the whole next level, so it waits until it has half of what that
+   may hold. Each of its files costs a look-up a little, so their number is bounded. */
 static int level0_files_due(const Wos *wos)
 {
-    enum { FILES_MIN = 4, FILES_MAX = 10 };
+    enum { FILES_MIN = 4, FILES_MAX = 24 };
     size_t bytes = wos->options.load_bytes ? wos->options.load_bytes : ROCKS_FILE_BYTES;
 
-    return (int)MIN(MAX(ROCKS_FILE_BYTES / bytes, (size_t)FILES_MIN), (size_t)FILES_MAX);
+    return (int)MIN(MAX(BASE_LEVEL_BYTES / 2 / bytes, (size_t)FILES_MIN), (size_t)FILES_MAX);
 }
 
-/* Options of files with row versions; `writer`: for the files that we write ourselves. */
-static rocksdb_options_t *rows_options(Wos *wos, bool writer)
+typedef enum FilesKind { FILES_COMPACTED, FILES_LOADED, FILES_LOADED_SMALL } FilesKind;
+
+/* Options of files with row versions. */
+static rocksdb_options_t *rows_options(Wos *wos, FilesKind kind)
 {
     rocksdb_options_t *options = rocksdb_options_create();
-    rocksdb_block_based_table_options_t *table = table_options(wos);
+    rocksdb_block_based_table_options_t *table = table_options(wos, kind == FILES_LOADED_SMALL);
     int levels[LEVELS];
 
     rocksdb_options_set_comparator(options, wos->comparator);
@@ -257,7 +262,7 @@ static rocksdb_options_t *rows_options(Wos *wos, bool writer)
     rocksdb_block_based_options_destroy(table);
     rocksdb_options_set_compression(options, rocksdb_lz4_compression);
     rocksdb_options_set_env(options, wos->env);
-    if (writer)
+    if (kind != FILES_COMPACTED)
         return options;
     for (int i = 0; i < LEVELS; i++)
         levels[i] = i == LEVELS - 1 ? rocksdb_zstd_compression : rocksdb_lz4_compression;
@@ -265,9 +270,11 @@ static rocksdb_options_t *rows_options(Wos *wos, bool writer)
     rocksdb_options_set_compression_per_level(options, levels, LEVELS);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
     rocksdb_options_set_level0_file_num_compaction_trigger(options, level0_files_due(wos));
+    rocksdb_options_set_level0_slowdown_writes_trigger(options, WOS_LEVEL0_FILES_MAX / 2);
+    rocksdb_options_set_level0_stop_writes_trigger(options, WOS_LEVEL0_FILES_MAX);
     rocksdb_options_set_write_buffer_size(options, 1 << 20);
     rocksdb_options_set_target_file_size_base(options, ROCKS_FILE_BYTES);
-    rocksdb_options_set_max_bytes_for_level_base(options, (uint64_t)4 * ROCKS_FILE_BYTES);
+    rocksdb_options_set_max_bytes_for_level_base(options, BASE_LEVEL_BYTES);
     rocksdb_options_set_compaction_filter_factory(
         options, rocksdb_compactionfilterfactory_create(wos, nothing, filter_make, filter_name));
     return options;
@@ -278,8 +285,9 @@ static void make_options(Wos *wos)
     wos->env = rocks_env_new(wos->options.files);
     wos->comparator = rocksdb_comparator_create(NULL, nothing, compare_keys, comparator_name);
     wos->cache = rocksdb_cache_create_lru(wos->options.cache_bytes);
-    wos->rows_options = rows_options(wos, false);
-    wos->writer_options = rows_options(wos, true);
+    wos->rows_options = rows_options(wos, FILES_COMPACTED);
+    wos->writer_options = rows_options(wos, FILES_LOADED);
+    wos->small_writer_options = rows_options(wos, FILES_LOADED_SMALL);
     wos->meta_options = rocksdb_options_create();
     rocksdb_options_set_env(wos->meta_options, wos->env);
     rocksdb_options_set_write_buffer_size(wos->meta_options, 1 << 20);
@@ -457,6 +465,7 @@ void wos_close(Wos *wos)
     rocksdb_options_destroy(wos->db_options);
     rocksdb_options_destroy(wos->meta_options);
     rocksdb_options_destroy(wos->writer_options);
+    rocksdb_options_destroy(wos->small_writer_options);
     rocksdb_options_destroy(wos->rows_options);
     rocksdb_cache_destroy(wos->cache);
     rocksdb_comparator_destroy(wos->comparator);

@@ -70,6 +70,7 @@ static void load_rows(Wos *wos, const Version *versions, size_t count, bool pack
     assert_int_equal(wos_loader_open(&ctx, wos, &loader), OK);
     if (packs)
         wos_loader_pack_rows(loader);
+    wos_loader_expect(loader, count, 0);
     for (size_t i = 0; i < count; i++) {
         const Version *v = &versions[i];
 
@@ -509,6 +510,7 @@ static void look_ups_do_not_read_a_whole_filter(void **state)
     (void)state;
     assert_int_equal(wos_open(&ctx, &options, &wos), OK);
     assert_int_equal(wos_loader_open(&ctx, wos, &loader), OK);
+    wos_loader_expect(loader, KEYS, 0);
     for (int i = 0; i < KEYS; i++) {
         snprintf(key, sizeof key, "%06d", i);
         assert_int_equal(

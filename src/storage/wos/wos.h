@@ -109,6 +109,8 @@ typedef struct WosLoader WosLoader;
 Status wos_loader_open(Ctx *ctx, Wos *wos, WosLoader **out);
 /* Lets it write what only directory format 6 has. */
 void wos_loader_pack_rows(WosLoader *loader);
+/* Before the first version: it will get at most so much. Lookups in small files are made faster. */
+void wos_loader_expect(WosLoader *loader, uint64_t versions, uint64_t bytes);
 Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
                       Str row, bool tombstone);
 /* Finishes the files and makes them part of the store, durably, all or none. */
@@ -168,6 +170,9 @@ Status wos_meta_write(Ctx *ctx, Wos *wos, const WosMeta *edits, uint32_t count);
 Status wos_meta_get(Ctx *ctx, Scope *scope, Wos *wos, Str key, Str *value, bool *found);
 /* All keys with this prefix, in order. */
 Status wos_meta_list(Ctx *ctx, Scope *scope, Wos *wos, Str prefix, Str **keys, uint32_t *count);
+
+/* From half as many files in level 0 on, writers are delayed. */
+#define WOS_LEVEL0_FILES_MAX 64
 
 /* Zeros where nothing can be found out; files_bytes is always known when the store was opened. */
 typedef struct WosStats {
