@@ -15,6 +15,8 @@
 #define CHUNK_BYTES_MIN ((uint64_t)16 << 10)
 #define WIDE_ROW_BYTES  512
 #define WIDE_PAGE_ROWS  128
+/* Of compression, which takes most of the time of a move of wide rows. */
+#define WIDE_LEVEL      1
 #define FILE_GROUPS_MAX 64u
 #define FILE_CHUNKS_MAX 16384u
 /* A file of this size counts as full, however few rows it has. */
@@ -222,6 +224,7 @@ static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
     ParquetWriterOptions options = {.columns = writer->columns,
                                     .columns_count = writer->spec.schema->columns_count + 1,
                                     .compression = writer->spec.compression,
+                                    .level = page_rows == WIDE_PAGE_ROWS ? WIDE_LEVEL : 0,
                                     .group_rows = writer->spec.group_rows,
                                     .page_rows = page_rows,
                                     .sorted_columns = 1,
