@@ -167,6 +167,23 @@ Status compress_block(Ctx *ctx, Compression kind, int level, Str in, char *out, 
                        in.len, names[kind]);
 }
 
+size_t compress_against(Str similar, Str in, char *out, size_t room)
+{
+    LZ4_stream_t stream;
+
+    ASSERT(similar.len <= INT_MAX && in.len <= INT_MAX && room <= INT_MAX);
+    LZ4_initStream(&stream, sizeof stream);
+    LZ4_loadDict(&stream, similar.ptr, (int)similar.len);
+    return (size_t)LZ4_compress_fast_continue(&stream, in.ptr, out, (int)in.len, (int)room, 1);
+}
+
+bool decompress_against(Str similar, Str in, char *out, size_t out_bytes)
+{
+    return similar.len <= INT_MAX && in.len <= INT_MAX && out_bytes <= INT_MAX &&
+           LZ4_decompress_safe_usingDict(in.ptr, out, (int)in.len, (int)out_bytes, similar.ptr,
+                                         (int)similar.len) == (int)out_bytes;
+}
+
 static bool unpack(Compression kind, Str in, char *out, size_t out_bytes)
 {
     switch (kind) {
@@ -193,7 +210,8 @@ Status decompress_block(Ctx *ctx, Compression kind, Str in, char *out, size_t ou
 
 /* --- dictionaries --------------------------------------------------------------------------- */
 
-#define DICTIONARY_LEVEL 1
+#define DICTIONARY_LEVEL_FAST (-1) /* literals get no entropy coding */
+#define DICTIONARY_LEVEL      1
 
 struct DictionaryPacker {
     ZSTD_CCtx *context;
@@ -229,14 +247,15 @@ static void free_packer(void *context)
     ZSTD_freeCCtx(context);
 }
 
-DictionaryPacker *dictionary_packer_new(Scope *scope, Str dictionary)
+DictionaryPacker *dictionary_packer_new(Scope *scope, Str dictionary, bool is_fast)
 {
     DictionaryPacker *self = scope_new(scope, DictionaryPacker);
 
     self->context = ZSTD_createCCtx();
     ASSERT(self->context != NULL && "out of memory");
     scope_defer(scope, free_packer, self->context);
-    ZSTD_CCtx_setParameter(self->context, ZSTD_c_compressionLevel, DICTIONARY_LEVEL);
+    ZSTD_CCtx_setParameter(self->context, ZSTD_c_compressionLevel,
+                           is_fast ? DICTIONARY_LEVEL_FAST : DICTIONARY_LEVEL);
     ZSTD_CCtx_setParameter(self->context, ZSTD_c_dictIDFlag, 0);
     size_t result = ZSTD_CCtx_loadDictionary(self->context, dictionary.ptr, dictionary.len);
     ASSERT(!ZSTD_isError(result) && "out of memory");

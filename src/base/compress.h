@@ -28,6 +28,11 @@ Status compress_block(Ctx *ctx, Compression kind, int level, Str in, char *out, 
 /* Exactly `out_bytes` come out, or E_DATA_CORRUPTED. */
 Status decompress_block(Ctx *ctx, Compression kind, Str in, char *out, size_t out_bytes);
 
+/* LZ4 with a similar block as its dictionary. Returns the bytes written; 0: `room` is too small. */
+size_t compress_against(Str similar, Str in, char *out, size_t room);
+/* False unless exactly `out_bytes` come out. */
+bool decompress_against(Str similar, Str in, char *out, size_t out_bytes);
+
 /* zstd with a dictionary, for many small and similar blocks. These blocks know their size. */
 typedef struct DictionaryPacker DictionaryPacker;     /* one thread at a time */
 typedef struct DictionaryUnpacker DictionaryUnpacker; /* any thread */
@@ -36,7 +41,8 @@ typedef struct DictionaryUnpacker DictionaryUnpacker; /* any thread */
    It is empty if they are too few. */
 Str dictionary_make(Scope *scope, const char *samples, const size_t *sizes, uint32_t count,
                     size_t bytes_max);
-DictionaryPacker *dictionary_packer_new(Scope *scope, Str dictionary);
+/* `is_fast`: both directions take less than half the time, and blocks about a third more bytes. */
+DictionaryPacker *dictionary_packer_new(Scope *scope, Str dictionary, bool is_fast);
 /* Appends the compressed block to `out`, unless that would be no shorter. */
 bool dictionary_pack(DictionaryPacker *self, Str in, StrBuf *out);
 /* Its memory is charged to `scope`. E_DATA_CORRUPTED if the dictionary is none. */

@@ -10,7 +10,7 @@
 /* Marks the directory, which earlier releases refuse from then on. May be repeated. */
 Status storage_raise_format(Ctx *ctx, Storage *storage);
 /* Whether it has been raised since it was opened. Until then, indexes must get neither files
-   nor pending deletions, and tier 3 no packed rows. */
+   nor pending deletions, and tier 3 no packed rows or diffs. */
 bool storage_has_current_format(const Storage *storage);
 
 #endif

@@ -271,6 +271,44 @@ def test_a_file_of_few_wide_rows_is_not_rewritten_to_join_a_small_one(program):
         expect(before and client.rows(largest) == before, "the large file was written again")
 
 
+def test_updates_of_long_rows_store_only_their_differences(program):
+    rows, parts = 6000, 40
+    body = " || ".join(f"md5((i + {n}000000)::text)" for n in range(1, parts + 1))
+
+    def expected(i):
+        text = "".join(md5(i + n * 1000000) for n in range(1, parts + 1))
+        return [str(i), str(i if i % 7 == 0 else 0), "changed" * (i % 14 == 0), text]
+
+    def check(client):
+        expect(client.rows("SELECT * FROM long ORDER BY id DESC") == [expected(i) for i in range(rows, 0, -1)], "a scan")
+        numbers = range(7, rows, 7 * 19)
+        found = client.rows(";".join(f"SELECT * FROM long WHERE id = {i}" for i in numbers))
+        expect(found == [expected(i) for i in numbers], "lookups")
+
+    with tempfile.TemporaryDirectory() as directory:
+        with Server(program, *SMALL, directory=directory) as server, Client(server) as client:
+            client.rows("CREATE TABLE long (id int PRIMARY KEY, n int, note text, body text) WITH (tier = 'columns')")
+            client.rows(f"INSERT INTO long SELECT i, 0, '', {body} FROM generate_series(1, {rows}) i")
+            client.rows("SET dbaspot.spot = off")
+            client.rows("VACUUM ANALYZE")
+            client.rows("CHECKPOINT")
+            await_row_files(client, lambda _: not client.rows(
+                ";".join(f"SELECT * FROM long WHERE id = {i}" for i in random.sample(range(1, rows), 200))))
+
+            def update():
+                client.rows("UPDATE long SET n = id, note = repeat('changed', (id % 14 = 0)::int) WHERE id % 7 = 0")
+                client.rows("CHECKPOINT")
+
+            written, = growth(client, update, "row_store_bytes")
+            expect(0 < written < rows // 7 * 32 * parts // 8, f"{written} bytes were stored")
+        with Server(program, *SMALL, directory=directory) as server, Client(server) as client:
+            check(client)
+        with Server(program, *SMALL, "--row-file-limit", "0", directory=directory) as server, Client(server) as client:
+            check(client)  # the bases now come from Parquet
+            client.rows("VACUUM")
+            check(client)
+
+
 def loop_bytes(server):
     """What the threads of the event loops have read, from files and sockets."""
     tasks = [task for task in Path(f"/proc/{server.process.pid}/task").iterdir()

@@ -84,8 +84,10 @@ void datums_of(uint32_t value, char *body, Datum *out)
     const char *word = words[value % ARRAY_COUNT(words)];
 
     memset(body, (char)value, len);
-    for (size_t i = 8; value % 8 == 0 && i < len / 2; i++) /* tier 3 packs such a row */
-        body[i] = (char)hash_u64(value + i);
+    /* Tier 3 packs a row with noise of its own. One whose base has the same noise becomes a diff.
+     */
+    for (size_t i = 8; value % 2 == 0 && i < len / 2; i++)
+        body[i] = (char)hash_u64(value % 8 ? i : value + i);
     out[0] = (Datum){.type = columns[0].type, .int64 = (int64_t)value * value};
     out[1] = (Datum){.type = columns[1].type, .string = strview_make(body, len)};
     out[2] = (Datum){.type = columns[2].type, .is_null = value % 7 == 0, .int32 = (int)value % 100};

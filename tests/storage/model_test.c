@@ -13,7 +13,7 @@
 
 #include "storage/rowfile/row_file.h"
 
-static uint64_t row_file_reads, store_skips;
+static uint64_t row_file_reads, store_skips, diffs_applied;
 
 /* Scans remember the run, and must still see what is written into it and what old snapshots had. */
 static void delete_run(void)
@@ -36,13 +36,14 @@ static void build_row_files(void)
 
     row_file_reads += model.storage->ros.counters.row_file_reads;
     store_skips += model.storage->ros.counters.store_skips;
+    diffs_applied += model.storage->ros.counters.diffs_applied;
     for (uint32_t i = 0; table && i < table->segments_count; i++) {
         RosFile *file = table->segments[i].file;
         RowFileState absent = ROW_FILE_ABSENT;
 
         if (file && below(4) &&
             atomic_compare_exchange_strong(&file->row_file.state, &absent, ROW_FILE_BUSY))
-            row_file_build_now(file);
+            row_file_build_now(file, (RowFilePause){0});
     }
     manifest_unref(manifest);
 }
@@ -124,7 +125,7 @@ static void histories_agree_with_the_model(void **state)
     for (uint64_t i = 1; i <= runs; i++)
         run(i + (base ? strtoull(base, NULL, 10) : 0), getenv("SOAK") ? 2500 : 1500);
     assert_true(seed || (refusals > 0 && loads > 0 && gathers > 0 && row_file_reads > 0 &&
-                         store_skips > 0));
+                         store_skips > 0 && diffs_applied > 0));
 }
 
 static void a_new_database_survives_a_power_failure(void **state)

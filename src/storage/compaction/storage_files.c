@@ -221,7 +221,12 @@ Status storage_switch_table(Ctx *ctx, Storage *storage, const TableSwitch *chang
     edit.value = strbuf_str(&value);
     /* Should the write fail, nobody knows if it happened: the files must stay. */
     set_obsolete(table, false);
-    TRY(wos_meta_write(ctx, storage->wos, &edit, 1));
+    st = wos_meta_write(ctx, storage->wos, &edit, 1);
+    /* TABLE-4: later diffs need the present files, so the next flush says that they stay. */
+    RosTable *present = (RosTable *)manifest_table(storage->manifest, change->relation);
+    if (st != OK && present)
+        present->unsaved = true;
+    TRY(st);
     publish(storage, change->relation, table);
     table = NULL;
 done:

@@ -14,6 +14,7 @@
 #include "storage/format.h"
 #include "storage/replica/replica.h"
 #include "storage/spot/spot_int.h"
+#include "storage/table/row_diff.h"
 
 #define RETRY_NS             INT64_C(1000000000)
 #define RIPEN_NS             INT64_C(100000000)
@@ -92,6 +93,10 @@ typedef struct Flush {
     RelationId relation; /* the one that is being written, and its versions so far */
     uint64_t relation_versions;
     GarbageMeter garbage;
+    const Manifest *manifest;
+    const RosTable *table; /* of `relation` */
+    Timestamp diffs_ts;    /* versions up to it may be stored as diffs */
+    Scope *diff_scope;
 } Flush;
 
 /* The oldest frozen layers that are not flushed. REQUIRES(structure_mutex). */
@@ -120,7 +125,23 @@ static void note_relation(Flush *flush, RelationId next)
 {
     storage_note_unmoved(flush->storage, flush->relation, flush->relation_versions, flush->last_ts);
     flush->relation = next;
+    flush->table = manifest_table(flush->manifest, next);
     flush->relation_versions = 0;
+}
+
+static Status store_version(Ctx *ctx, Flush *flush, const DeltaVersion *version)
+{
+    Str key = delta_version_key(version), diff = {0};
+
+    if (flush->table && version->commit_ts <= flush->diffs_ts) {
+        scope_reset(flush->diff_scope);
+        row_diff_make(flush->diff_scope, flush->table, version, &diff);
+    }
+    if (diff.len)
+        return wos_loader_put_diff(ctx, flush->loader, flush->relation, key, version->commit_ts,
+                                   diff);
+    return wos_loader_put(ctx, flush->loader, flush->relation, key, version->commit_ts,
+                          delta_version_row(version), delta_version_is_tombstone(version));
 }
 
 static Status put_version(Ctx *ctx, void *arg, RelationId relation, const DeltaVersion *version)
@@ -136,8 +157,7 @@ static Status put_version(Ctx *ctx, void *arg, RelationId relation, const DeltaV
     flush->tombstones += tombstone;
     if (tombstone || (relation & RELATION_OVERFLOW_BIT))
         storage_meter_garbage(flush->storage, relation, version, &flush->garbage);
-    return wos_loader_put(ctx, flush->loader, relation, delta_version_key(version),
-                          version->commit_ts, delta_version_row(version), tombstone);
+    return store_version(ctx, flush, version);
 }
 
 Status storage_set_flushed(Ctx *ctx, Storage *storage, LogPosition position, Timestamp ts)
@@ -191,12 +211,15 @@ static Status write_flush(Ctx *ctx, Storage *storage, Flush *flush)
     if (!atomic_load(&storage->mover.moving))
         storage_move_before_flush(storage, flush->generations, flush->count, flush->last_ts);
     spec.horizon = storage_horizon(storage);
-    spec.manifest = storage_manifest(storage);
+    flush->manifest = spec.manifest = storage_manifest(storage);
     flush->garbage.scope = scope_open(NULL, "garbage");
     TRY(wos_loader_open(ctx, storage->wos, &flush->loader));
     announce_size(flush);
-    if (storage_has_current_format(storage))
+    flush->diff_scope = scope_open(flush->garbage.scope, "diff");
+    if (storage_has_current_format(storage)) {
         wos_loader_pack_rows(flush->loader);
+        flush->diffs_ts = spec.horizon;
+    }
     TRY(storage_merge(ctx, storage, &spec));
     note_relation(flush, 0);
     TRY(wos_loader_ingest(ctx, flush->loader));

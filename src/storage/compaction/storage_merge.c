@@ -387,6 +387,8 @@ static Status load_version(Ctx *ctx, void *arg, RelationId relation, Str key, Ti
     bool counts = table ? ts > table->segments[ros_table_find(table, key)].through
                         : !tombstone || ts > load->horizon;
     if (counts && !storage_is_dropped(load->storage, relation)) {
+        if (!tombstone && !row.ptr) /* only tables that exceed the cache have diffs */
+            FAIL(ctx, E_OUT_OF_MEMORY, "loading into memory was given up");
         GenerationWrite write = {.key = key, .row = row, .tombstone = tombstone, .commit_ts = ts};
 
         generation_put(load->joined.generation, &load->joined.hint, relation, &write);

@@ -85,7 +85,7 @@ typedef struct News {
     Str first_key;
 } News;
 
-static Status count_news(Ctx *ctx, const Move *move, const TableMergeSpec *spec, uint64_t enough,
+static Status count_news(Ctx *ctx, const Move *move, TableMergeSpec spec, uint64_t enough,
                          News *out)
 {
     Status st = OK;
@@ -95,7 +95,8 @@ static Status count_news(Ctx *ctx, const Move *move, const TableMergeSpec *spec,
     uint32_t count;
 
     *out = (News){0};
-    TRY(table_merge_open(ctx, scope, &move->snapshot, spec, &merge));
+    spec.keys_only = true;
+    TRY(table_merge_open(ctx, scope, &move->snapshot, &spec, &merge));
     do {
         TRY(table_merge_next(ctx, merge, keys, keys + BATCH_ROWS_MAX, BATCH_ROWS_MAX, &count));
         if (out->count == 0 && count)
@@ -116,14 +117,16 @@ static Status look_for_news(Ctx *ctx, const Move *move, uint32_t segment, uint64
                            .tombstones = true};
 
     spec.range.has_high = ros_table_high(move->old, segment, &spec.range.high);
-    return count_news(ctx, move, &spec, enough, out);
+    return count_news(ctx, move, spec, enough, out);
 }
 
 /* --- writing -------------------------------------------------------------------------------- */
 
 /* The move holds the horizon, so a flush keeps every version that the new files lack. */
-static void let_flush(const Move *move)
+static void let_flush(void *arg)
 {
+    const Move *move = arg;
+
     if (move->lets_flush)
         storage_flush_if_urgent(move->storage);
 }
@@ -277,7 +280,7 @@ static Status write_pending(Ctx *ctx, Move *move)
     bool has_row_files = inherits_row_files(move);
     for (uint32_t i = 0; i < count; i++) {
         if (has_row_files)
-            row_file_build_now(files[i]);
+            row_file_build_now(files[i], (RowFilePause){let_flush, move});
         else if (column_cache_room(spec.store->cache) >= PRELOAD_ROOM_MIN)
             TRY(preload(ctx, files[i]));
         let_flush(move);
@@ -443,7 +446,7 @@ static Status is_small_table(Ctx *ctx, const Move *move, bool *is_small)
     storage_relation_size(move->storage, all.relation, &rows, &bytes);
     *is_small = !move->table.always && rows < enough;
     if (*is_small) {
-        TRY(count_news(ctx, move, &all, enough, &news));
+        TRY(count_news(ctx, move, all, enough, &news));
         *is_small = news.count < enough;
     }
 done:

@@ -18,6 +18,7 @@ typedef struct RosCounters {
     _Atomic uint64_t row_file_reads, row_file_read_bytes;
     _Atomic uint64_t page_reads;  /* of a column's single pages, for few rows */
     _Atomic uint64_t store_skips; /* lookups that a filter has kept from tier 3 */
+    _Atomic uint64_t diffs_applied;
 } RosCounters;
 
 /* Where the files lie, and what they share. */

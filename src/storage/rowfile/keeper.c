@@ -345,11 +345,12 @@ static void upload(const RowFileKeeper *self, const RosFile *file)
 }
 
 /* A failure is no error for anybody: lookups go on reading the column file. */
-static void build(RowFileKeeper *self, RosFile *file, bool yields)
+static void build(RowFileKeeper *self, RosFile *file, bool yields, RowFilePause pause)
 {
     RowFile *row_file = &file->row_file;
     int64_t room = room_bytes(self, true);
-    RowFileWrite spec = {.from = file, .bytes_max = (uint64_t)MAX(room, 0), .yields = yields};
+    RowFileWrite spec = {
+        .from = file, .bytes_max = (uint64_t)MAX(room, 0), .yields = yields, .pause = pause};
     Ctx ctx = {.cancel = &self->stopping};
     uint64_t bytes = 0;
 
@@ -371,9 +372,9 @@ static void build(RowFileKeeper *self, RosFile *file, bool yields)
     row_file->state = st == E_PROGRAM_LIMIT_EXCEEDED ? ROW_FILE_IMPOSSIBLE : ROW_FILE_ABSENT;
 }
 
-void row_file_build_now(RosFile *file)
+void row_file_build_now(RosFile *file, RowFilePause pause)
 {
-    build(file->store->keeper, file, false);
+    build(file->store->keeper, file, false, pause);
     wake(file->store->keeper);
 }
 
@@ -428,7 +429,7 @@ static void work(RowFileKeeper *self)
             break;
         make_room(self, USUAL_GROWTH * (int64_t)self->held->bytes, IDLE_NS);
         if (hold_best(self, score_wanted))
-            build(self, self->held, true);
+            build(self, self->held, true, (RowFilePause){0});
     }
 }
 

@@ -69,8 +69,13 @@ bool row_file_keeper_holds_obsolete(RowFileKeeper *self);
 /* A lookup has decoded a page of the file because the cache is full. Enough of these make the
    keeper build a row file. */
 void row_file_note_page_read(RosFile *file);
+/* What a build calls after every few hundred rows; `call` may be NULL. */
+typedef struct RowFilePause {
+    void (*call)(void *arg);
+    void *arg;
+} RowFilePause;
 /* For a new file that nobody reads yet. Without room, or after an error, it gets no row file. */
-void row_file_build_now(RosFile *file);
+void row_file_build_now(RosFile *file, RowFilePause pause);
 /* While the storage opens: true if the name is that of a row file of one of `named`, which maps
    paths to column files. */
 bool row_file_adopt(Scope *scope, RosStore *store, const char *name, const StrMap *named);

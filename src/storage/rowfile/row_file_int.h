@@ -97,6 +97,7 @@ typedef struct RowFileWrite {
     File *to;
     uint64_t bytes_max;
     bool yields; /* E_QUERY_CANCELED once the column file is obsolete */
+    RowFilePause pause;
 } RowFileWrite;
 Status row_file_write(Ctx *ctx, Scope *scope, const RowFileWrite *spec, uint64_t *bytes);
 

@@ -18,6 +18,8 @@
 #define ROW_BYTES_MAX    (8 * BLOCK_BYTES_MAX)
 /* A block grows by a page rather than end with more than one in so many bytes unused. */
 #define WASTE_SHARE      8
+/* Compressing such rows would take most of the time of a build, and much of that of a lookup. */
+#define LONG_ROW_BYTES   2048u
 #define WRITE_BYTES      ((size_t)256 << 10)
 
 /* A row of the open block. Its key and its bytes follow those of the one before in `entry_bytes`.
@@ -220,7 +222,8 @@ static void make_dictionary(Writer *self, const StrBuf *rows, const size_t *ends
     for (; samples < count && ends[samples] <= SAMPLE_BYTES_MAX; samples++)
         sizes[samples] = ends[samples] - (samples ? ends[samples - 1] : 0);
     self->dictionary = dictionary_make(self->scope, rows->ptr, sizes, samples, DICTIONARY_BYTES);
-    self->packer = dictionary_packer_new(self->scope, self->dictionary);
+    self->packer = dictionary_packer_new(self->scope, self->dictionary,
+                                         ends[count - 1] / count >= LONG_ROW_BYTES);
 }
 
 /* `columns` has the key, then those of the file's schema. */
@@ -275,6 +278,8 @@ static Status add_group(Ctx *ctx, Writer *self, uint32_t group)
         uint32_t count = MIN(rows_count - self->rows_count, STEP_ROWS);
 
         TRY(ctx_check_cancel(ctx));
+        if (self->spec->pause.call)
+            self->spec->pause.call(self->spec->pause.arg);
         if (self->spec->yields && atomic_load(&file->obsolete))
             FAIL(ctx, E_QUERY_CANCELED, "the column file has been replaced");
         for (uint32_t i = 0; i < columns_count; i++)

@@ -49,7 +49,10 @@ Status table_changed_keys(Ctx *ctx, const Snapshot *snapshot, const KeyPlace *fr
 {
     Status st = OK;
     Search search = {
-        snapshot, {.relation = from->relation, .floor = since, .tombstones = true}, each, arg};
+        snapshot,
+        {.relation = from->relation, .floor = since, .tombstones = true, .keys_only = true},
+        each,
+        arg};
     const RosTable *table = snapshot_table(snapshot, from->relation);
     Str low = from->key;
     bool loaded = false;

@@ -7,6 +7,7 @@
 #include "storage/ros/entries.h"
 #include "storage/sharded/remote_table.h"
 #include "storage/storage_core.h"
+#include "storage/table/row_diff.h"
 #include "storage/table/stored_keys.h"
 #include "storage/table/table_int.h"
 
@@ -151,6 +152,9 @@ static Status get_stored(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace 
             *found = !stored.tombstone;
             snapshot_count(snapshot, COUNT_STORE, *found);
             *row = stored.row;
+            if (stored.is_diff)
+                TRY(row_diffs_apply(ctx, scope, snapshot, at->relation, &(RowDiff){at->key, row},
+                                    1));
             probe.frequency_min = 2;
             if (*found && cache && row_cache_admits(cache, &probe))
                 row_cache_put(cache, &probe, stored.commit_ts, *row);

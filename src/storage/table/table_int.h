@@ -22,6 +22,8 @@ typedef struct TableMergeSpec {
     Timestamp floor;
     /* Deletions are given too, with a row whose ptr is NULL. */
     bool tombstones;
+    /* Of a row it matters only whether its ptr is NULL. */
+    bool keys_only;
     /* Tier 3 is known to have nothing in the range that is above the floor. */
     bool skips_wos;
 } TableMergeSpec;

@@ -4,8 +4,10 @@
 // tier 3), each at its next key. A step takes the source with the least key and emits all of its
 // block that lies before every other source's key, without comparing row by row; when several stand
 // at one key, the first in precedence that has a visible version decides. One thread a merge.
+#include "base/array.h"
 #include "base/scratch.h"
 #include "storage/table/dead_runs.h"
+#include "storage/table/row_diff.h"
 #include "storage/table/table_int.h"
 
 /* Versions are touched this far ahead: a miss costs as much as a dozen rows. */
@@ -44,6 +46,7 @@ typedef struct Output {
     uint32_t count;
     uint32_t stored_count; /* rows of tier 3 among them */
     uint32_t passed;       /* entries since the last step that gave a row */
+    ARRAY(RowDiff) diffs;  /* those of its rows that are still diffs */
 } Output;
 
 /* --- sources -------------------------------------------------------------------------------- */
@@ -224,6 +227,9 @@ static Status emit_wos(Ctx *ctx, const TableMerge *merge, const Source *source, 
     memcpy(copy, key.ptr, key.len);
     if (row.len)
         memcpy((char *)copy + key.len, row.ptr, row.len);
+    if (source->cursor.is_diff && !merge->spec.keys_only)
+        array_push(merge->copies, &out->diffs,
+                   (RowDiff){str_make(copy, key.len), &out->rows[out->count]});
     char *row_at = source->cursor.tombstone ? NULL : (char *)copy + key.len;
     emit(out, str_make(copy, key.len), str_make(row_at, row.len));
     out->stored_count += row_at != NULL;
@@ -375,8 +381,10 @@ Status table_dead_run_end(Ctx *ctx, Scope *scope, const Snapshot *snapshot, cons
 {
     Status st = OK;
     Snapshot uncounted = *snapshot;
-    TableMergeSpec spec = {
-        .relation = known->relation, .descending = known->descending, .floor = known->ts};
+    TableMergeSpec spec = {.relation = known->relation,
+                           .descending = known->descending,
+                           .floor = known->ts,
+                           .keys_only = true};
     TableMerge *newer;
     Str key, row;
     uint32_t count;
@@ -533,6 +541,9 @@ Status table_merge_next(Ctx *ctx, TableMerge *merge, Str *keys, Str *rows, uint3
         if (out.count > before)
             out.passed = 0;
     }
+    if (out.diffs.count)
+        TRY(row_diffs_apply(ctx, merge->copies, merge->snapshot, merge->spec.relation,
+                            out.diffs.data, out.diffs.count));
     keep_next_key(merge);
     note_read(merge, keys, out.count, max);
     count_rows(merge->snapshot, &out);

@@ -137,6 +137,7 @@ static Status give(Ctx *ctx, WosCursor *cursor, const VersionKey *version, Str r
         st = packed_row_open(ctx, version, &state->unpacked, &row);
     cursor->valid = st == OK;
     cursor->tombstone = version->tombstone;
+    cursor->is_diff = version->is_diff;
     cursor->key = strbuf_str(&state->key);
     cursor->row = row;
     cursor->commit_ts = version->ts;
@@ -303,16 +304,11 @@ static Status begin_file(Ctx *ctx, WosLoader *loader)
     return rocks_check(ctx, wos, error);
 }
 
-Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
-                      Str row, bool tombstone)
+/* Under loader->key. */
+static Status put_value(Ctx *ctx, WosLoader *loader, Str row)
 {
     Status st = OK;
     char *error = NULL;
-    VersionKind kind = tombstone ? VERSION_TOMBSTONE : VERSION_ROW;
-
-    if (loader->packs_rows && !tombstone)
-        TRY(packed_row_make(ctx, &loader->packed, &row, &kind));
-    version_key_make(&loader->key, relation, key, ts, (char)kind);
     Str prefix = str_make(loader->key.ptr, loader->key.len - VERSION_SUFFIX_BYTES);
     bool same = str_equal(prefix, strbuf_str(&loader->last));
     if (loader->writer && loader->file_bytes >= ROCKS_FILE_BYTES && !same)
@@ -329,6 +325,27 @@ Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key,
     }
 done:
     return st;
+}
+
+Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
+                      Str row, bool tombstone)
+{
+    Status st = OK;
+    VersionKind kind = tombstone ? VERSION_TOMBSTONE : VERSION_ROW;
+
+    if (loader->packs_rows && !tombstone)
+        TRY(packed_row_make(ctx, &loader->packed, &row, &kind));
+    version_key_make(&loader->key, relation, key, ts, (char)kind);
+    TRY(put_value(ctx, loader, row));
+done:
+    return st;
+}
+
+Status wos_loader_put_diff(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
+                           Str diff)
+{
+    version_key_make(&loader->key, relation, key, ts, VERSION_DIFF);
+    return put_value(ctx, loader, diff);
 }
 
 static Status ingest(Ctx *ctx, WosLoader *loader, char **error)
@@ -388,7 +405,7 @@ void wos_loader_close(WosLoader *loader)
     scope_close(loader->scope);
 }
 
-/* A flush that is repeated after a crash may store a version both packed and plain. */
+/* A flush that is repeated after a crash may store a version in two forms. */
 static bool repeats_version(StrBuf *last, Str key)
 {
     key.len--;
@@ -422,6 +439,8 @@ Status wos_walk(Ctx *ctx, Wos *wos, WosEach each, void *arg)
         if (!version_key_parse(key.ptr, key.len, &version) || repeats_version(&last, key))
             continue;
         TRY(packed_row_open(ctx, &version, &unpacked, &row));
+        if (version.is_diff)
+            row = (Str){0};
         TRY(each(ctx, arg, version.relation, version.key, version.ts, row, version.tombstone));
     }
     rocksdb_iter_get_error(iter, &error);

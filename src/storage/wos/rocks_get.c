@@ -122,7 +122,8 @@ static Status find_version(Ctx *ctx, const Wos *wos, KeyIterator *iterator, cons
     if (len != seek->len || memcmp(bytes, seek->ptr, len - VERSION_SUFFIX_BYTES) != 0 ||
         !version_key_parse(bytes, len, &parsed))
         return OK;
-    *version = (WosVersion){.commit_ts = parsed.ts, .tombstone = parsed.tombstone};
+    *version = (WosVersion){
+        .commit_ts = parsed.ts, .tombstone = parsed.tombstone, .is_diff = parsed.is_diff};
     if (lookup->scope) {
         Str row;
 

@@ -36,6 +36,7 @@ bool version_key_parse(const char *bytes, size_t len, VersionKey *out)
     out->ts = ~__builtin_bswap64(ts);
     out->tombstone = bytes[len - 1] == VERSION_TOMBSTONE;
     out->is_packed = bytes[len - 1] == VERSION_PACKED_ROW;
+    out->is_diff = bytes[len - 1] == VERSION_DIFF;
     return true;
 }
 

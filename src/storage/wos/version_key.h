@@ -15,6 +15,7 @@ typedef enum VersionKind {
     VERSION_TOMBSTONE = 0,
     VERSION_ROW = 1,
     VERSION_PACKED_ROW = 2, /* from directory format 6 on; see packed_row.h */
+    VERSION_DIFF = 3,       /* likewise; see table/row_diff.h */
 } VersionKind;
 
 typedef struct VersionKey {
@@ -23,6 +24,7 @@ typedef struct VersionKey {
     Timestamp ts;
     bool tombstone;
     bool is_packed;
+    bool is_diff;
 } VersionKey;
 
 /* Replaces what is in `out`. `kind` 0 is a tombstone, and the place to seek from. */

@@ -58,6 +58,7 @@ typedef struct WosVersion {
     Timestamp commit_ts;
     Str row; /* in the caller's scope */
     bool tombstone;
+    bool is_diff; /* `row` is what wos_loader_put_diff was given */
 } WosVersion;
 
 /* The newest version at or below `ts`; *found false if there is none. */
@@ -84,6 +85,7 @@ typedef struct WosCursorSpec {
 typedef struct WosCursor {
     bool valid;
     bool tombstone;
+    bool is_diff; /* as in WosVersion */
     Str key;
     Str row;
     Timestamp commit_ts;
@@ -113,12 +115,16 @@ void wos_loader_pack_rows(WosLoader *loader);
 void wos_loader_expect(WosLoader *loader, uint64_t versions, uint64_t bytes);
 Status wos_loader_put(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
                       Str row, bool tombstone);
+/* A version whose reader must make the row of `diff`. Only directory format 6 has these. */
+Status wos_loader_put_diff(Ctx *ctx, WosLoader *loader, RelationId relation, Str key, Timestamp ts,
+                           Str diff);
 /* Finishes the files and makes them part of the store, durably, all or none. */
 Status wos_loader_ingest(Ctx *ctx, WosLoader *loader);
 /* Removes files that were not ingested. NULL allowed. */
 void wos_loader_close(WosLoader *loader);
 
-/* Every version of every relation, in the order above. The bytes live until the call returns. */
+/* Every version of every relation, in the order above. The bytes live until the call returns.
+   The row of a diff has a NULL `ptr`. */
 typedef Status (*WosEach)(Ctx *ctx, void *arg, RelationId relation, Str key, Timestamp ts, Str row,
                           bool tombstone);
 Status wos_walk(Ctx *ctx, Wos *wos, WosEach each, void *arg);

@@ -64,7 +64,8 @@ Status gap_end(Ctx *ctx, Scope *scope, Storage *storage, const WriteSet *set, co
 {
     Status st = OK;
     Snapshot snapshot = {.read_ts = TIMESTAMP_MAX, .own = set};
-    TableMergeSpec spec = {.relation = from->relation, .range.low = from->key, .tombstones = true};
+    TableMergeSpec spec = {
+        .relation = from->relation, .range.low = from->key, .tombstones = true, .keys_only = true};
 
     snapshot.view = storage_view_pin(storage);
     snapshot_add_loads(&snapshot);
