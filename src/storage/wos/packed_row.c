@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which rows are packed, and their two forms. See packed_row.h.
+// Chooses the rows that are worth packing, by their length and by how well they compress, and
+// converts between the two forms. The loader and the readers of tier 3 call it. See packed_row.h.
 #include "storage/wos/packed_row.h"
 
 #include "base/compress.h"
