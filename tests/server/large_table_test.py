@@ -301,6 +301,10 @@ def test_updates_of_long_rows_store_only_their_differences(program):
 
             written, = growth(client, update, "row_store_bytes")
             expect(0 < written < rows // 7 * 32 * parts // 8, f"{written} bytes were stored")
+            files = client.rows("SELECT path FROM dbaspot.files WHERE rows > 1000")
+            client.rows("UPDATE long SET n = n WHERE id % 2 = 0")
+            client.rows("CHECKPOINT")
+            expect(client.rows("SELECT path FROM dbaspot.files WHERE rows > 1000") == files, "updates alone caused a move")
         with Server(program, *SMALL, directory=directory) as server, Client(server) as client:
             check(client)
         with Server(program, *SMALL, "--row-file-limit", "0", directory=directory) as server, Client(server) as client:

@@ -21,34 +21,36 @@
 #include "storage/table/table_int.h"
 
 /* How long a flush waits for a snapshot that is older than what it could move instead. */
-#define SNAPSHOT_WAIT_NS INT64_C(200000000)
+#define SNAPSHOT_WAIT_NS  INT64_C(200000000)
 /* With a smaller columnar cache, there is no memory to spare for decoding new files. */
-#define PRELOAD_ROOM_MIN ((size_t)256 << 20)
-#define POLL_NS          INT64_C(2000000)
+#define PRELOAD_ROOM_MIN  ((size_t)256 << 20)
+#define POLL_NS           INT64_C(2000000)
 /* A segment is written again when one in so many of its rows is new. */
-#define NEW_SHARE        8
+#define NEW_SHARE         8
 /* The same for an inverted index, where the entries of one row fall into all segments. */
-#define POSTINGS_SHARE   2
+#define POSTINGS_SHARE    2
+/* A file that is only looked up also needs a new row for so many of its bytes. */
+#define BYTES_PER_NEW_ROW 512
 /* A table this many times smaller than a row group stays as rows, whatever is asked for. */
-#define SMALL_SHARE      8
+#define SMALL_SHARE       8
 /* The same for eager moves, which rest this many times as long as they took. */
-#define EAGER_SHARE      64
-#define EAGER_ROWS_MIN   4096
-#define REST_SHARE       4
-#define REST_NS_MIN      INT64_C(250000000)
-#define LOOK_NS_MIN      INT64_C(250000000)
-#define LOOK_NS_MAX      INT64_C(16000000000)
+#define EAGER_SHARE       64
+#define EAGER_ROWS_MIN    4096
+#define REST_SHARE        4
+#define REST_NS_MIN       INT64_C(250000000)
+#define LOOK_NS_MIN       INT64_C(250000000)
+#define LOOK_NS_MAX       INT64_C(16000000000)
 /* A move precedes a flush if it spares that at least one in so many of the versions that it is for.
  */
-#define SPARED_SHARE     8
+#define SPARED_SHARE      8
 /* Row groups a file. */
-#define FILE_GROUPS      16
+#define FILE_GROUPS       16
 /* A file with less than one in so many of a file's rows is written again together with the new rows
    behind it; two neighbours with less than one in so many become one. */
-#define LARGE_SHARE      2
-#define SMALL_FILE_SHARE 8
+#define LARGE_SHARE       2
+#define SMALL_FILE_SHARE  8
 /* So many pairs of those side by side are too many. */
-#define SCATTERED_FILES  16
+#define SCATTERED_FILES   16
 
 typedef enum MoveKind {
     MOVE_DUE,
@@ -338,14 +340,27 @@ done:
     return st;
 }
 
+/* The new rows for which a segment is written again. Lookups gain little by that, so long rows wait
+   for more of them until scans have paid for the move. Their changes are small diffs meanwhile. */
+static uint64_t news_due(const Move *move, const RosFile *file)
+{
+    if (!file)
+        return move->group_rows;
+    uint64_t rows = file->rows_count / new_share(relation_schema(move->table.relation));
+    bool is_scanned = atomic_load(move->old->news_met) >= move->old->rows_count;
+
+    if (row_file_exists(file) && !file->row_file.is_remote && !is_scanned)
+        rows = MAX(rows, file->bytes / BYTES_PER_NEW_ROW);
+    return MAX(rows, move->group_rows);
+}
+
 static Status treat_segment(Ctx *ctx, Move *move, uint32_t at)
 {
     Status st = OK;
     Segment segment = move->old->segments[at];
     const RosFile *file = segment.file;
     bool fresh = segment.since > move->snapshot.read_ts; /* a load that it does not see */
-    uint32_t share = new_share(relation_schema(move->table.relation));
-    uint64_t enough = MAX(move->group_rows, file ? file->rows_count / share : 0);
+    uint64_t enough = news_due(move, file);
     News news;
 
     if (move->rewritten_rows >= move->rows_max && !move->next_segment) {
