@@ -144,13 +144,14 @@ done:
     return st;
 }
 
-/* Clears *may_have if tier 3 is known to have no news in the range of a walk through few rows. */
+/* Clears *may_have if tier 3 is known to have no news in the range of a walk through few rows.
+   A walk by row groups may gather the news of a whole group, of which the answer says nothing. */
 static Status filter_wos(Ctx *ctx, const TableWalk *walk, bool *may_have)
 {
     const Snapshot *snapshot = walk->snapshot;
 
-    if (!walk->file || !walk->few || !walk->range.has_high || snapshot->manifest ||
-        snapshot->no_fast_paths)
+    if (!walk->file || !walk->few || walk->by_group || !walk->range.has_high ||
+        snapshot->manifest || snapshot->no_fast_paths)
         return OK;
     StoredKeysQuestion question = {snapshot->view, walk->file, walk->range.low, walk->range.high,
                                    walk->table->segments[walk->segment].through};
