@@ -288,6 +288,59 @@ static void short_scans_ask_the_row_store_only_where_it_has_rows(void **state)
     storage_close(storage);
 }
 
+/* How many rows of [first, end) have the value. */
+static uint32_t count_value(Storage *storage, uint32_t first, uint32_t end, int64_t value)
+{
+    static const uint32_t wanted[] = {0};
+    Scope *scope = scope_open(NULL, "test");
+    Snapshot snapshot = {.view = storage_view_pin(storage),
+                         .read_ts = storage_installed_ts(storage)};
+    uint32_t low = __builtin_bswap32(first), high = __builtin_bswap32(end), count = 0;
+    ScanSpec spec = {.relation = &relation,
+                     .columns = wanted,
+                     .columns_count = 1,
+                     .range = {str_make((const char *)&low, sizeof low),
+                               str_make((const char *)&high, sizeof high), true}};
+    TableScan *scan;
+    Batch batch;
+
+    check(table_scan_open(&ctx, scope, &snapshot, &spec, &scan));
+    do {
+        check(table_scan_next(&ctx, scan, &batch));
+        for (uint32_t row = 0; row < batch.rows_count; row++)
+            count += vector_at(&batch.columns[0], int64_t, row) == value;
+    } while (batch.rows_count);
+    scope_close(scope);
+    storage_view_unpin(snapshot.view);
+    return count;
+}
+
+/* In a small row group, a scan of few rows gathers the news of the whole group. */
+static void a_short_scan_gathers_the_rows_of_the_row_store_too(void **state)
+{
+    enum { GROUP = 200, PART = 50, SCANS = 100 };
+    Storage *storage = open_filled(GROUP);
+    WriteSet *stored = writeset_new(), *in_memory = writeset_new();
+
+    (void)state;
+    keep_horizon(storage);
+    put_value(stored, 3 * PART + 1, 3);
+    commit_durably(storage, stored);
+    check(storage_checkpoint(&ctx, storage));
+    put_value(in_memory, 1, 3);
+    commit_durably(storage, in_memory);
+    storage_close_fast(storage); /* without a flush */
+    storage = open_with(
+        &(StorageOptions){.dir = dir, .memory_limit = (size_t)1 << 30, .read_only = true});
+    for (uint32_t i = 0; i < SCANS; i++)
+        assert_int_equal(count_value(storage, PART, 2 * PART, 3), 0);
+    for (uint32_t i = 0; i < SCANS; i++)
+        assert_int_equal(count_value(storage, 0, PART, 3), 1);
+    assert_true(storage->ros.gathers_count > 0);
+    assert_int_equal(count_value(storage, 0, GROUP, 3), 2);
+    storage_close(storage);
+}
+
 /* They would gain nothing by a move, so it is not they who ask for one. */
 static void looks_at_few_rows_count_no_news(void **state)
 {
@@ -419,6 +472,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(short_scans_ask_the_row_store_only_where_it_has_rows,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_short_scan_gathers_the_rows_of_the_row_store_too, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(looks_at_few_rows_count_no_news, set_up, tear_down),
         cmocka_unit_test_setup_teardown(scans_beside_each_other_see_whole_commits, set_up,
                                         tear_down),
