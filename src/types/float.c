@@ -2,8 +2,9 @@
 //
 // Floating point and its decimal text: see float.h. Shortest digits are by Schubfach (R. Giulietti,
 // "The Schubfach way to render doubles", 2020), with the bounds of the rounding interval left out
-// as PostgreSQL leaves them out. The C library reads and rounds the hard cases, from texts without
-// a decimal point, since what that is depends on the host's locale.
+// as PostgreSQL leaves them out. Up to 19 digits are read by one wide multiplication (D. Lemire,
+// "Number parsing at a gigabyte per second", 2021). The C library reads and rounds the hard cases,
+// from texts without a decimal point, since what that is depends on the host's locale.
 #include "types/float.h"
 
 #include <errno.h>
@@ -220,7 +221,6 @@ void float_round_digits(double value, int digits, FloatDigits *out)
 /* A scanned number: digits without the point, as strtod takes them everywhere. */
 typedef struct FloatText {
     char text[DIGITS_KEPT + 32];
-    uint64_t small; /* the digits, if there are at most 19 */
     int count;
     int64_t exponent;
     bool negative;
@@ -234,7 +234,6 @@ static void add_digit(FloatText *out, char digit, bool fraction)
     }
     if (out->count < DIGITS_KEPT) {
         out->text[1 + out->count++] = digit;
-        out->small = out->small * 10 + (uint64_t)(digit - '0');
         out->exponent -= fraction;
         return;
     }
@@ -268,7 +267,6 @@ static bool scan(Str text, FloatText *out)
     bool fraction = false;
     bool any = false;
 
-    out->small = 0;
     out->count = 0;
     out->exponent = 0;
     out->negative = false;
@@ -302,27 +300,124 @@ static const char *finish(FloatText *text)
     return text->text;
 }
 
-static bool fast_double(const FloatText *text, double *out)
+/* A number of at most 19 significant digits: digits * 10^exponent. */
+typedef struct ShortNumber {
+    uint64_t digits;
+    int64_t exponent;
+    bool negative;
+} ShortNumber;
+
+/* Appends the digits from `p` on, as far as they fit, and returns where they end. */
+static inline const char *take_digits(const char *p, const char *end, uint64_t *digits)
 {
-    if (text->count > 15 || text->exponent < -22 || text->exponent > 22)
+    for (; p < end && (uint8_t)(*p - '0') <= 9 && *digits < UINT64_C(1000000000000000000); p++)
+        *digits = *digits * 10 + (uint8_t)(*p - '0');
+    return p;
+}
+
+/* False if the text is no such number. */
+static bool scan_short(Str text, ShortNumber *out)
+{
+    const char *p = text.ptr, *end = p + text.len;
+    uint64_t digits = 0;
+
+    *out = (ShortNumber){0};
+    if (p < end && (*p == '+' || *p == '-'))
+        out->negative = *p++ == '-';
+    const char *whole = p;
+    p = take_digits(p, end, &digits);
+    bool has_whole = p > whole;
+    if (p < end && *p == '.') {
+        const char *fraction = p + 1;
+
+        p = take_digits(fraction, end, &digits);
+        out->exponent = fraction - p;
+    }
+    out->digits = digits;
+    if (!has_whole && out->exponent == 0)
         return false;
-    double value = (double)text->small;
-    value = text->exponent < 0 ? value / exact_pow10[-text->exponent]
-                               : value * exact_pow10[text->exponent];
-    *out = text->negative ? -value : value;
+    if (p < end && (*p == 'e' || *p == 'E') && !scan_exponent(&p, end, &out->exponent))
+        return false;
+    return p == end;
+}
+
+/* The bits of the nearest float with so many bits of fraction and this greatest exponent, without
+   its sign. False if that may not be a normal number, or the product is too close to a tie. */
+static ALWAYS_INLINE bool round_product(const ShortNumber *number, int fraction_bits,
+                                        int exponent_max, uint64_t *out)
+{
+    if (number->digits == 0 || number->exponent < POW10_MIN ||
+        number->exponent >= POW10_MIN + (int64_t)ARRAY_COUNT(pow10_words))
+        return false;
+    int power = (int)number->exponent, zeros = __builtin_clzll(number->digits);
+    uint64_t digits = number->digits << zeros;
+    /* The power is rounded up and the last word is cut off, so this is wrong by one at most. */
+    uint128_t product = (uint128_t)digits * pow10_words[power - POW10_MIN].high +
+                        ((uint128_t)digits * pow10_words[power - POW10_MIN].low >> 64);
+    int top = 126 + (int)(product >> 127), dropped = top - fraction_bits;
+    uint128_t half = (uint128_t)1 << (dropped - 1), rest = product & (2 * half - 1);
+    int exponent = top + floor_log2_pow10(power) - 63 - zeros;
+
+    if (exponent <= -exponent_max || exponent >= exponent_max ||
+        (rest + 2 >= half && rest <= half + 2))
+        return false;
+    /* The leading bit, and a carry from rounding, add to the exponent's field. */
+    *out = ((uint64_t)(exponent + exponent_max - 1) << fraction_bits) +
+           (uint64_t)(product >> dropped) + (rest > half);
+    return true;
+}
+
+/* False: the C library must decide. */
+static bool short_to_double(const ShortNumber *number, double *out)
+{
+    double value = (double)number->digits;
+    uint64_t bits;
+
+    if (number->digits >> DBL_MANT_DIG == 0 && llabs(number->exponent) <= 22) {
+        double scale = exact_pow10[llabs(number->exponent)];
+
+        value = number->exponent < 0 ? value / scale : value * scale;
+    } else if (round_product(number, DBL_MANT_DIG - 1, DBL_MAX_EXP - 1, &bits)) {
+        memcpy(&value, &bits, sizeof value);
+    } else {
+        return false;
+    }
+    *out = number->negative ? -value : value;
+    return true;
+}
+
+static bool short_to_float(const ShortNumber *number, float *out)
+{
+    float value = (float)number->digits;
+    uint64_t bits;
+
+    if (number->digits >> FLT_MANT_DIG == 0 && llabs(number->exponent) <= 10) {
+        float scale = (float)exact_pow10[llabs(number->exponent)];
+
+        value = number->exponent < 0 ? value / scale : value * scale;
+    } else if (round_product(number, FLT_MANT_DIG - 1, FLT_MAX_EXP - 1, &bits)) {
+        memcpy(&value, &(uint32_t){(uint32_t)bits}, sizeof value);
+    } else {
+        return false;
+    }
+    *out = number->negative ? -value : value;
     return true;
 }
 
 double float_from_digits(Str digits, int exponent)
 {
     FloatText text;
+    ShortNumber number;
     double value;
 
+    if (scan_short(digits, &number)) {
+        number.exponent += exponent;
+        if (short_to_double(&number, &value))
+            return value;
+    }
     bool ok = scan(digits, &text);
     ASSERT(ok);
     text.exponent += exponent;
-    if (fast_double(&text, &value))
-        return value;
     return strtod(finish(&text), NULL);
 }
 
@@ -366,38 +461,37 @@ static bool parse_hex(Str text, double *out)
 FloatParse float_parse(Str text, double *out)
 {
     FloatText scanned;
+    ShortNumber number;
 
     text = str_trim(text);
+    if (scan_short(text, &number) && short_to_double(&number, out))
+        return FLOAT_OK;
     if (!scan(text, &scanned))
         return parse_special(text, out) || parse_hex(text, out) ? FLOAT_OK : FLOAT_BAD_SYNTAX;
-    if (fast_double(&scanned, out))
-        return FLOAT_OK;
+    bool is_zero = scanned.count == 0;
     *out = strtod(finish(&scanned), NULL);
-    bool lost = isinf(*out) || (*out == 0 && scanned.small != 0);
+    bool lost = isinf(*out) || (*out == 0 && !is_zero);
     return lost ? FLOAT_OUT_OF_RANGE : FLOAT_OK;
 }
 
 FloatParse float32_parse(Str text, float *out)
 {
     FloatText scanned;
+    ShortNumber number;
     double value;
 
     text = str_trim(text);
+    if (scan_short(text, &number) && short_to_float(&number, out))
+        return FLOAT_OK;
     if (!scan(text, &scanned)) {
         if (!parse_special(text, &value) && !parse_hex(text, &value))
             return FLOAT_BAD_SYNTAX;
         *out = (float)value;
         return FLOAT_OK;
     }
-    if (scanned.count <= 7 && scanned.exponent >= -10 && scanned.exponent <= 10) {
-        float exact = (float)scanned.small;
-        float scale = (float)exact_pow10[llabs(scanned.exponent)];
-        exact = scanned.exponent < 0 ? exact / scale : exact * scale;
-        *out = scanned.negative ? -exact : exact;
-        return FLOAT_OK;
-    }
+    bool is_zero = scanned.count == 0;
     *out = strtof(finish(&scanned), NULL);
-    bool lost = isinf(*out) || (*out == 0 && scanned.small != 0);
+    bool lost = isinf(*out) || (*out == 0 && !is_zero);
     return lost ? FLOAT_OUT_OF_RANGE : FLOAT_OK;
 }
 

@@ -96,18 +96,24 @@ static ALWAYS_INLINE bool find_code(DictionaryBuilder *dictionary, Physical phys
 }
 
 /* No more slots than the values may need: they are cleared for each column chunk. */
-static void clear(ColumnEncoder *encoder, uint32_t values)
+static uint32_t count_slots(uint32_t values)
+{
+    uint32_t slots = 2;
+
+    while (slots < SLOTS_MAX && slots / 2 < values)
+        slots *= 2;
+    return slots;
+}
+
+static void clear(ColumnEncoder *encoder, uint32_t slots)
 {
     DictionaryBuilder *dictionary = &encoder->dictionary;
-    uint32_t slots = 2;
 
     if (dictionary->slots == NULL) {
         dictionary->slots = scope_new_array(encoder->scope, uint32_t, SLOTS_MAX);
         dictionary->values = scope_new_array(encoder->scope, const void *, VALUES_MAX);
         dictionary->numbers = scope_new_array(encoder->scope, uint64_t, VALUES_MAX);
     }
-    while (slots < SLOTS_MAX && slots / 2 < values)
-        slots *= 2;
     memset(dictionary->slots, 0, slots * sizeof(uint32_t));
     dictionary->mask = slots - 1;
     dictionary->count = dictionary->bytes = 0;
@@ -125,8 +131,10 @@ static ALWAYS_INLINE bool find_codes(ColumnEncoder *encoder, const ColumnBuffer 
     for (uint32_t i = 0; i < column->pages.count; i++) {
         const char *value = column->pages.data[i].values;
         uint32_t count = column->pages.data[i].count;
+        bool has_one_value =
+            count && (column->is_constant || memcmp(value, value + size, (count - 1) * size) == 0);
 
-        if (count && memcmp(value, value + size, (count - 1) * size) == 0) { /* one value */
+        if (has_one_value) {
             if (!find_code(&dictionary, physical, leaf, value, &code))
                 return false;
             for (uint32_t at = 0; at < count; at++)
@@ -205,15 +213,16 @@ static ALWAYS_INLINE bool index_codes(ColumnEncoder *encoder, const ColumnBuffer
 static bool find_all_codes(ColumnEncoder *encoder, const ColumnBuffer *column, uint32_t *to)
 {
     const Leaf *leaf = encoder->leaf;
+    uint32_t slots = count_slots(column->is_constant ? 1 : column->count), span;
     uint64_t least;
-    uint32_t span;
 
-    clear(encoder, column->count);
-    if (is_number(leaf->physical) &&
-        find_narrow_range(leaf, column, encoder->dictionary.mask + 1, &least, &span)) {
+    if (is_number(leaf->physical) && !column->is_constant &&
+        find_narrow_range(leaf, column, slots, &least, &span)) {
+        clear(encoder, span);
         return leaf->width == 4 ? index_codes(encoder, column, PHYSICAL_INT32, least, span, to)
                                 : index_codes(encoder, column, PHYSICAL_INT64, least, span, to);
     }
+    clear(encoder, slots);
     switch (encoder->leaf->physical) {
     case PHYSICAL_BYTES: return find_codes(encoder, column, PHYSICAL_BYTES, to);
     case PHYSICAL_INT32:

@@ -21,6 +21,7 @@
 /* The sizes of encodings are estimated from about so many pages. */
 #define ESTIMATED_PAGES    4u
 #define FEW_STRINGS_MAX    256
+#define EQUAL_LENGTHS_MIN  128
 #define RESERVED_BYTES_MAX ((uint64_t)8 << 20)
 /* The cost of an encoding that cannot be used. */
 #define COST_NONE          (UINT64_MAX / 4)
@@ -83,6 +84,8 @@ static uint64_t prefix_cost(const PageValues *page)
     const StrView *values = page->values;
     uint64_t bytes = 0;
 
+    if (page->is_key_run)
+        return page->count + key_run_suffix_bytes(page);
     for (uint32_t i = 0; i < page->count; i++) {
         uint32_t shared = i ? shared_prefix(&values[i - 1], &values[i]) : 0;
         bytes += 1 + values[i].len - shared;
@@ -94,6 +97,8 @@ static uint64_t plain_cost(const Leaf *leaf, const PageValues *page)
 {
     uint64_t bytes = (uint64_t)page->count * leaf->width;
 
+    if (page->is_key_run)
+        return bytes + page->count * (4 + (uint64_t)((const StrView *)page->values)->len);
     for (uint32_t i = 0; leaf->physical == PHYSICAL_BYTES && i < page->count; i++)
         bytes += 4 + (uint64_t)((const StrView *)page->values)[i].len;
     return bytes;
@@ -114,6 +119,22 @@ static uint32_t estimation_step(const ColumnBuffer *column)
     for (uint32_t i = 0; i < column->pages.count; i += step)
         count += column->pages.data[i].count;
     return 2 * count * step < column->count ? 1 : step;
+}
+
+/* Such strings are mostly hashes or other identifiers. Without a length before each they are
+   smaller, and zstd takes a third of the time, since it finds no matches to weigh. */
+static bool has_equal_lengths(const ColumnBuffer *column, uint32_t step)
+{
+    for (uint32_t i = 0; i < column->pages.count; i += step) {
+        const PageValues *page = &column->pages.data[i];
+        const StrView *values = page->values;
+
+        for (uint32_t at = 1; !page->is_key_run && at < page->count; at++) {
+            if (values[at].len != values[0].len)
+                return false;
+        }
+    }
+    return column->count >= EQUAL_LENGTHS_MIN;
 }
 
 static Encoding choose_encoding(const ColumnEncoder *encoder, bool has_codes)
@@ -146,6 +167,9 @@ static Encoding choose_encoding(const ColumnEncoder *encoder, bool has_codes)
     }
     if (delta < least)
         best = leaf->physical == PHYSICAL_BYTES ? ENCODING_DELTA_BYTES : ENCODING_DELTA_BINARY;
+    if (best == ENCODING_PLAIN && has_prefixes && encoder->writer->options.lossless &&
+        has_equal_lengths(column, step))
+        best = ENCODING_DELTA_LENGTH;
     return best;
 }
 
@@ -293,6 +317,10 @@ static Status write_prefixed(Ctx *ctx, ColumnEncoder *encoder, const PageValues 
     uint32_t *prefixes;
 
     TRY(reserve_numbers(ctx, encoder, 2 * (size_t)count, &prefixes));
+    if (page->is_key_run) {
+        key_run_write(encoder, page, prefixes);
+        goto done;
+    }
     uint32_t *suffixes = prefixes + count;
     for (size_t i = 0; i < count; i++) {
         uint32_t prefix = i ? shared_prefix(&values[i - 1], &values[i]) : 0;
@@ -312,6 +340,28 @@ done:
     return st;
 }
 
+/* All lengths, then all strings. */
+static Status write_lengths_apart(Ctx *ctx, ColumnEncoder *encoder, const PageValues *page)
+{
+    Status st = OK;
+    const StrView *values = page->values;
+    size_t bytes = 0;
+    uint32_t *lengths;
+
+    TRY(reserve_numbers(ctx, encoder, page->count, &lengths));
+    for (uint32_t i = 0; i < page->count; i++) {
+        lengths[i] = values[i].len;
+        bytes += values[i].len;
+    }
+    delta_write_32(&encoder->page, (const int32_t *)lengths, page->count);
+    char *to = strbuf_reserve(&encoder->page, bytes + sizeof(StrView));
+    for (uint32_t i = 0; i < page->count; to += lengths[i++])
+        copy_suffix(to, &values[i], 0);
+    encoder->page.len += bytes;
+done:
+    return st;
+}
+
 static Status write_values(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf, Encoding encoding,
                            const PageValues *page, const uint32_t *codes)
 {
@@ -321,11 +371,17 @@ static Status write_values(Ctx *ctx, ColumnEncoder *encoder, const Leaf *leaf, E
     case ENCODING_RLE_DICTIONARY: {
         uint32_t width = code_width(&encoder->dictionary);
         strbuf_append_char(out, (char)width);
-        rle_write(out, codes, page->count, width);
+        if (encoder->dictionary.count == 1 && page->count) {
+            varint_write(out, (uint64_t)page->count << 1); /* one run of the only code */
+            strbuf_append_char(out, 0);
+        } else {
+            rle_write(out, codes, page->count, width);
+        }
         return OK;
     }
     case ENCODING_DELTA_BINARY: write_delta(out, leaf, page); return OK;
     case ENCODING_DELTA_BYTES: return write_prefixed(ctx, encoder, page);
+    case ENCODING_DELTA_LENGTH: return write_lengths_apart(ctx, encoder, page);
     default: write_plain(out, leaf, page); return OK;
     }
 }
@@ -497,15 +553,6 @@ done:
     return st;
 }
 
-/* The keys of a table's file are distinct, and ascend bytewise. */
-static bool is_table_key(const ColumnEncoder *encoder)
-{
-    const ParquetWriter *writer = encoder->writer;
-
-    return encoder->leaf == writer->leaves && writer->options.lossless &&
-           writer->options.sorted_columns && encoder->leaf->type.oid == OID_BYTEA;
-}
-
 /* Strings are slow to compare, so each distinct one is looked at once. */
 static Extent coded_strings_extent(const ColumnEncoder *encoder, const uint32_t *codes,
                                    uint32_t count)
@@ -530,8 +577,14 @@ static Extent page_extent(const ColumnEncoder *encoder, const PageValues *page,
     const Leaf *leaf = encoder->leaf;
     const StrView *keys = page->values;
 
-    if (page->count && is_table_key(encoder))
+    if (page->count && is_table_key(encoder->writer, leaf))
         return extent_of(leaf, (StrView[]){keys[0], keys[page->count - 1]}, 2);
+    if (encoder->column->is_constant) {
+        Extent extent = extent_of(leaf, page->values, 1);
+
+        extent.nans_count *= page->count;
+        return extent;
+    }
     if (codes && leaf->physical == PHYSICAL_BYTES && encoder->dictionary.count <= FEW_STRINGS_MAX)
         return coded_strings_extent(encoder, codes, page->count);
     return extent_of(leaf, page->values, page->count);
@@ -616,20 +669,25 @@ Status column_encode(Ctx *ctx, ColumnEncoder *encoder, uint32_t at, ColumnBuffer
     Status st = OK;
     const Leaf *leaf = &encoder->writer->leaves[at];
     WrittenChunk *chunk = column->chunk;
+    bool has_bloom = encoder->writer->options.columns[at].bloom && bloom_can_hash(leaf);
     uint32_t *codes = NULL;
 
     encoder->leaf = leaf;
     encoder->column = column;
     encoder->numbers = NULL;
     encoder->numbers_count = 0;
-    if (!is_table_key(encoder))
+    if (!is_table_key(encoder->writer, leaf))
         TRY(dictionary_build(ctx, encoder, &codes));
     chunk->encoding = (uint8_t)choose_encoding(encoder, codes != NULL);
+    if (chunk->encoding != ENCODING_DELTA_BYTES || has_bloom) {
+        for (uint32_t i = 0; i < column->pages.count; i++)
+            key_run_expand(&column->pages.data[i]);
+    }
     TRY(choose_compression(ctx, encoder, codes, chunk));
     if (chunk->encoding == ENCODING_RLE_DICTIONARY)
         TRY(write_dictionary(ctx, encoder, leaf, chunk));
     TRY(write_pages(ctx, encoder, codes, chunk));
-    if (encoder->writer->options.columns[at].bloom && bloom_can_hash(leaf))
+    if (has_bloom)
         TRY(write_bloom(ctx, encoder, codes != NULL, chunk));
 done:
     scope_reset(encoder->scratch);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Encodes a full row group and appends it to the file. With a task runner this happens in the
-// background, while the writer's thread gathers the next group: tasks take columns by a counter,
-// and the one that finishes last appends them all in order. The writer's thread takes the columns
-// that are left when it needs the group's place. The file's bytes do not depend on who did what.
+// background, while the writer's thread gathers the next group: tasks take steps by a counter.
+// The first step appends the group before, and each other one encodes a column. The writer's thread
+// takes the steps that are left when it needs the group's place. The file's bytes do not depend on
+// who did what.
 #include "storage/parquet/writer_int.h"
 
 #include "storage/parquet/thrift.h"
@@ -63,6 +64,38 @@ static void clear_group(const ParquetWriter *writer, RowGroup *group)
 
 /* ---- in the background ---- */
 
+static Status append_encoded(Ctx *ctx, ParquetWriter *writer)
+{
+    Status st = OK;
+
+    if (!writer->has_encoded)
+        return OK;
+    for (uint32_t i = 0; i < writer->options.columns_count; i++)
+        TRY(append_column(ctx, writer, &writer->encoded.columns[i]));
+    clear_group(writer, &writer->encoded);
+    writer->has_encoded = false;
+done:
+    return st;
+}
+
+/* Keeps what appending needs of the group that the tasks have encoded, and frees its values. */
+static void keep_encoded(ParquetWriter *writer)
+{
+    ASSERT(!writer->has_encoded);
+    for (uint32_t i = 0; i < writer->options.columns_count; i++) {
+        ColumnBuffer *from = &writer->encoding.columns[i], *to = &writer->encoded.columns[i];
+
+        *to = (ColumnBuffer){.encoded = from->encoded, .chunk = from->chunk};
+        from->encoded = (StrBuf){0};
+        for (const PageValues *page = from->pages.data; to->pages.count < from->pages.count; page++)
+            array_push(
+                writer->encoded.scope, &to->pages,
+                (PageValues){.rows = page->rows, .offset = page->offset, .bytes = page->bytes});
+    }
+    clear_group(writer, &writer->encoding);
+    writer->has_encoded = true;
+}
+
 static void encode_columns(void *arg)
 {
     ColumnEncoder *self = arg;
@@ -71,16 +104,14 @@ static void encode_columns(void *arg)
     uint32_t count = writer->options.columns_count;
 
     while (!writer->has_failed) {
-        uint32_t column = atomic_fetch_add(&writer->columns_taken, 1);
+        uint32_t step = atomic_fetch_add(&writer->steps_taken, 1);
 
-        if (column >= count)
+        if (step > count)
             break;
-        self->status = column_encode(&self->ctx, self, column, &group->columns[column]);
-        if (self->status == OK && atomic_fetch_add(&writer->columns_encoded, 1) + 1 == count) {
-            for (uint32_t i = 0; i < count && self->status == OK; i++)
-                self->status = append_column(&self->ctx, writer, &group->columns[i]);
-            clear_group(writer, group);
-        }
+        if (step == 0)
+            self->status = append_encoded(&self->ctx, writer);
+        else
+            self->status = column_encode(&self->ctx, self, step - 1, &group->columns[step - 1]);
         if (self->status != OK)
             writer->has_failed = true;
     }
@@ -95,9 +126,11 @@ static void finish_tasks(ParquetWriter *writer)
     writer->is_encoding = false;
 }
 
-Status row_group_await(Ctx *ctx, ParquetWriter *writer)
+static Status await_tasks(Ctx *ctx, ParquetWriter *writer)
 {
-    if (writer->is_encoding)
+    bool was_encoding = writer->is_encoding;
+
+    if (was_encoding)
         encode_columns(&writer->encoders[0]);
     finish_tasks(writer);
     for (uint32_t i = 0; i < writer->encoders_count; i++) {
@@ -106,7 +139,16 @@ Status row_group_await(Ctx *ctx, ParquetWriter *writer)
             return writer->encoders[i].status;
         }
     }
+    if (was_encoding)
+        keep_encoded(writer);
     return OK;
+}
+
+Status row_group_await(Ctx *ctx, ParquetWriter *writer)
+{
+    Status st = await_tasks(ctx, writer);
+
+    return st == OK ? append_encoded(ctx, writer) : st;
 }
 
 static void start_tasks(ParquetWriter *writer)
@@ -116,8 +158,7 @@ static void start_tasks(ParquetWriter *writer)
 
     writer->encoding = writer->group;
     writer->group = empty;
-    writer->columns_taken = 0;
-    writer->columns_encoded = 0;
+    writer->steps_taken = 0;
     writer->is_encoding = true;
     for (uint32_t i = 1; i < writer->encoders_count; i++)
         writer->encoders[i].task =
@@ -147,7 +188,7 @@ Status parquet_writer_end_group(Ctx *ctx, ParquetWriter *writer)
 
     if (writer->rows == 0)
         return OK;
-    TRY(row_group_await(ctx, writer));
+    TRY(await_tasks(ctx, writer));
     group.chunks = scope_new_array(writer->scope, WrittenChunk, writer->options.columns_count);
     for (uint32_t i = 0; i < writer->options.columns_count; i++)
         writer->group.columns[i].chunk = &group.chunks[i];
@@ -170,9 +211,11 @@ static void close_groups(void *arg)
     finish_tasks(writer);
     clear_group(writer, &writer->group);
     clear_group(writer, &writer->encoding);
+    clear_group(writer, &writer->encoded);
     for (uint32_t i = 0; i < writer->encoders_count; i++) {
         strbuf_free(&writer->encoders[i].page);
         strbuf_free(&writer->encoders[i].packed);
+        strbuf_free(&writer->encoders[i].run_lengths.encoded);
         ctx_free(&writer->encoders[i].ctx);
     }
 }
@@ -190,6 +233,7 @@ void row_groups_open(ParquetWriter *writer)
 
     writer->group = new_group(writer);
     writer->encoding = new_group(writer);
+    writer->encoded = new_group(writer);
     writer->appended = scope_open(writer->scope, "parquet chunks");
     writer->encoders_count = 1 + MIN(tasks, TASKS_MAX);
     writer->encoders = scope_new_array(writer->scope, ColumnEncoder, writer->encoders_count);

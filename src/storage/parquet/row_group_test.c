@@ -9,6 +9,7 @@
 #include "os/sim_disk.h"
 #include "os/thread.h"
 
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -176,11 +177,101 @@ static void few_values_after_many_get_a_dictionary(void **state UNUSED)
     sim_disk_free(disk);
 }
 
+/* Runs of one value, or of NULL, that end anywhere in a page or a group. */
+static Str bytes_of_runs(Scope *scope, VectorForm form)
+{
+    static const double values[] = {1.5, -0.0, 0.0, NAN};
+    SimDisk *disk = sim_disk_new(1);
+    Scope *own = scope_open(NULL, "writer");
+    File *file = new_file(disk);
+    ParquetColumn column = {.name = STR("a"), .type = sql_type(OID_FLOAT8), .bloom = true};
+    ParquetWriterOptions options = {
+        .columns = &column, .columns_count = 1, .group_rows = GROUP_ROWS, .page_rows = PAGE_ROWS};
+    ParquetWriter *writer;
+    uint64_t count;
+    Vector v;
+
+    must(parquet_writer_open(&ctx, own, file, &options, &writer));
+    for (uint32_t run = 0; run < 400; run++) {
+        uint32_t rows = 1 + (uint32_t)(hash_u64(run) % (6 * PAGE_ROWS));
+        uint64_t pick = hash_u64(run / 7) % 5;
+        Batch batch = {rows, 1, &v};
+
+        vector_init_const(&v, own, column.type, pick < 4 ? &values[pick] : NULL);
+        if (form == VECTOR_FLAT) {
+            vector_init_flat(&v, own, column.type, rows);
+            for (uint32_t row = 0; row < rows; row++) {
+                vector_flat(&v, double)[row] = values[pick % 4];
+                if (pick == 4)
+                    bitmap_clear(vector_make_validity(&v, own, rows), row);
+            }
+        }
+        must(parquet_writer_write(&ctx, writer, &batch));
+    }
+    must(parquet_writer_finish(&ctx, writer, &count));
+    char *bytes = scope_alloc(scope, count);
+    must(file_read(&ctx, file, bytes, count, 0));
+    scope_close(own);
+    file_close(file);
+    sim_disk_free(disk);
+    return str_make(bytes, count);
+}
+
+static void constant_vectors_give_the_bytes_of_flat_ones(void **state UNUSED)
+{
+    Scope *scope = scope_open(NULL, "test");
+
+    assert_true(str_equal(bytes_of_runs(scope, VECTOR_CONST), bytes_of_runs(scope, VECTOR_FLAT)));
+    scope_close(scope);
+}
+
+/* Strings of one length, with NULLs and a page of only those. One that is not sampled is longer. */
+static void equal_lengths_take_no_space(void **state UNUSED)
+{
+    enum { DIGITS = 16, LONGER_ROW = 3 * PAGE_ROWS + 1 };
+    SimDisk *disk = sim_disk_new(1);
+    Scope *scope = scope_open(NULL, "writer");
+    File *file = new_file(disk);
+    ParquetColumn column = {.name = STR("a"), .type = sql_type(OID_TEXT)};
+    ParquetWriterOptions options = {
+        .columns = &column, .columns_count = 1, .page_rows = PAGE_ROWS, .lossless = true};
+    ParquetWriter *writer;
+    ParquetFile *opened;
+    uint64_t bytes;
+    Vector v, read;
+
+    vector_init_flat(&v, scope, column.type, ROWS);
+    for (uint32_t row = 0; row < ROWS; row++) {
+        char *text = scope_printf(scope, "%0*llx", row == LONGER_ROW ? 2 * DIGITS : DIGITS,
+                                  (unsigned long long)hash_u64(row + 1));
+
+        vector_flat(&v, StrView)[row] = strview_make(text, strlen(text));
+        if (row % 1000 == 0 || row / PAGE_ROWS == 1)
+            bitmap_clear(vector_make_validity(&v, scope, ROWS), row);
+    }
+    must(parquet_writer_open(&ctx, scope, file, &options, &writer));
+    must(parquet_writer_write(&ctx, writer, &(Batch){ROWS, 1, &v}));
+    must(parquet_writer_finish(&ctx, writer, &bytes));
+    must(parquet_open(&ctx, scope, file, 0, &opened));
+    assert_in_range(parquet_chunk_bytes(opened, 0, 0), 1, ROWS * (DIGITS + 1));
+    must(parquet_read(&ctx, scope, opened, &(ParquetRange){.rows_count = ROWS}, &read));
+    for (uint32_t row = 0; row < ROWS; row++) {
+        assert_int_equal(vector_is_null(&read, row), vector_is_null(&v, row));
+        assert_true(vector_is_null(&v, row) ||
+                    strview_equal(&vector_at(&read, StrView, row), &vector_at(&v, StrView, row)));
+    }
+    scope_close(scope);
+    file_close(file);
+    sim_disk_free(disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tasks_write_the_same_bytes),
+        cmocka_unit_test(constant_vectors_give_the_bytes_of_flat_ones),
         cmocka_unit_test(few_values_after_many_get_a_dictionary),
+        cmocka_unit_test(equal_lengths_take_no_space),
         cmocka_unit_test(an_abandoned_writer_finishes_its_tasks),
     };
 

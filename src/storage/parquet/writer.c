@@ -358,20 +358,52 @@ done:
     return st;
 }
 
+static Status allocate_values(Ctx *ctx, ParquetWriter *writer, uint32_t column, void **out)
+{
+    size_t bytes = writer->options.page_rows * (size_t)leaf_value_bytes(&writer->leaves[column]);
+
+    return scope_alloc_data(ctx, writer->group.scope, bytes, out);
+}
+
 static Status add_page(Ctx *ctx, ParquetWriter *writer, uint32_t column)
 {
     Status st = OK;
-    uint32_t rows = writer->options.page_rows;
-    size_t words = bitmap_words(rows);
+    const ColumnBuffer *buffer = &writer->group.columns[column];
+    size_t words = bitmap_words(writer->options.page_rows);
     PageValues page = {0};
     void *validity;
 
-    TRY(scope_alloc_data(ctx, writer->group.scope,
-                         rows * (size_t)leaf_value_bytes(&writer->leaves[column]), &page.values));
+    if (buffer->is_constant)
+        page.values = buffer->pages.data[0].values;
+    else
+        TRY(allocate_values(ctx, writer, column, &page.values));
     TRY(scope_alloc_data(ctx, writer->group.scope, words * sizeof(uint64_t), &validity));
     memset(validity, 0, words * sizeof(uint64_t));
     page.validity = validity;
     array_push(writer->group.scope, &writer->group.columns[column].pages, page);
+done:
+    return st;
+}
+
+/* Keeps `is_constant` true for the rows of `v`, or gives the current page values of its own. */
+static Status follow_constant(Ctx *ctx, ParquetWriter *writer, uint32_t column, const Vector *v)
+{
+    Status st = OK;
+    const Leaf *leaf = &writer->leaves[column];
+    ColumnBuffer *buffer = &writer->group.columns[column];
+    PageValues *page = &array_last(&buffer->pages);
+    const void *shared = buffer->pages.data[0].values;
+    bool was_constant = buffer->is_constant;
+
+    buffer->is_constant =
+        v->form == VECTOR_CONST && !v->validity && leaf->form == FORM_SAME && !leaf->is_list &&
+        !leaf_has_views(leaf) &&
+        (writer->rows == 0 ||
+         (was_constant && memcmp(shared, v->values, leaf_value_bytes(leaf)) == 0));
+    if (was_constant && !buffer->is_constant && buffer->pages.count > 1) {
+        TRY(allocate_values(ctx, writer, column, &page->values));
+        memcpy(page->values, shared, (size_t)page->count * leaf_value_bytes(leaf));
+    }
 done:
     return st;
 }
@@ -383,13 +415,16 @@ static Status take_run(Ctx *ctx, ParquetWriter *writer, uint32_t column, const V
 {
     Status st = OK;
     const Leaf *leaf = &writer->leaves[column];
+    const ColumnBuffer *buffer = &writer->group.columns[column];
     char *to = (char *)page->values + (size_t)page->count * leaf_value_bytes(leaf);
 
-    if (v->form != VECTOR_FLAT)
+    if (v->form == VECTOR_FLAT) {
+        if (!values_to_file(leaf, (const char *)v->values + (size_t)first * phys_size[v->phys],
+                            rows, writer->options.lossless, to))
+            return refuse_value(ctx, writer, column);
+    } else if (!buffer->is_constant || buffer->pages.count == 1) {
         vector_gather(v, first, rows, to);
-    else if (!values_to_file(leaf, (const char *)v->values + (size_t)first * phys_size[v->phys],
-                             rows, writer->options.lossless, to))
-        return refuse_value(ctx, writer, column);
+    }
     if (leaf_has_views(leaf))
         TRY(copy_strings(ctx, writer, (StrView *)to, rows));
     mark_valid(page, rows);
@@ -397,6 +432,21 @@ static Status take_run(Ctx *ctx, ParquetWriter *writer, uint32_t column, const V
     writer->group.columns[column].count += rows;
 done:
     return st;
+}
+
+/* True if the rows are consecutive keys of a table, which the page has taken as a run. */
+static bool take_key_run(ParquetWriter *writer, const Vector *v, uint32_t first, uint32_t rows,
+                         PageValues *page)
+{
+    if (v->form != VECTOR_FLAT || v->validity ||
+        !key_run_extend(page, (const StrView *)v->values + first, rows)) {
+        key_run_expand(page);
+        return false;
+    }
+    mark_valid(page, rows);
+    page->count += rows;
+    writer->group.columns[0].count += rows;
+    return true;
 }
 
 /* Rows that end in the current page. */
@@ -410,12 +460,15 @@ static Status take_rows(Ctx *ctx, ParquetWriter *writer, const Batch *batch, uin
         const Vector *v = &batch->columns[column];
         if (begins)
             TRY(add_page(ctx, writer, column));
+        TRY(follow_constant(ctx, writer, column, v));
         PageValues *page = &array_last(&writer->group.columns[column].pages);
         if (writer->leaves[column].is_list) {
             TRY(take_arrays(ctx, writer, column, v, first, rows, page));
             continue;
         }
         const Leaf *leaf = &writer->leaves[column];
+        if (is_table_key(writer, leaf) && take_key_run(writer, v, first, rows, page))
+            continue;
         bool is_run = v->form == VECTOR_FLAT ? leaf->form != FORM_TEXT : leaf->form == FORM_SAME;
         if (is_run && !v->validity) {
             TRY(take_run(ctx, writer, column, v, first, rows, page));

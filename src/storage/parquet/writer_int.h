@@ -28,6 +28,7 @@ typedef struct PageValues {
     uint64_t *validity; /* by row; not of lists */
     ARRAY(ListEntry) entries;
     uint64_t offset, bytes; /* of the encoded page, within its chunk */
+    bool is_key_run;        /* only the first and the last value are set; see key_run.c */
 } PageValues;
 
 /* Least and greatest value, as files have them; has_bounds false if there is none, or no order. */
@@ -42,7 +43,10 @@ typedef struct Extent {
 /* One row group of one column, as it is being gathered. */
 typedef struct ColumnBuffer {
     ARRAY(PageValues) pages;
-    uint32_t count;             /* values that are not NULL */
+    uint32_t count; /* values that are not NULL */
+    /* All rows so far came from constant vectors of one value. The pages then share the values of
+       the first, so a constant such as the writer's id takes no memory and little time. */
+    bool is_constant;
     StrBuf encoded;             /* the chunk, until it is appended to the file */
     struct WrittenChunk *chunk; /* until then its offsets count from the start of `encoded` */
 } ColumnBuffer;
@@ -97,6 +101,12 @@ typedef struct DictionaryBuilder {
     uint32_t bytes; /* plain */
 } DictionaryBuilder;
 
+/* The encoded lengths of a page of consecutive keys. The next page mostly has the same. */
+typedef struct RunLengths {
+    uint32_t key_bytes, keys_count, first_carry; /* that they are of; keys_count 0: of no page */
+    StrBuf encoded;
+} RunLengths;
+
 /* What one thread needs to encode one column after the other. */
 typedef struct ColumnEncoder {
     ParquetWriter *writer;
@@ -107,6 +117,7 @@ typedef struct ColumnEncoder {
     StrBuf page;
     StrBuf packed;
     DictionaryBuilder dictionary;
+    RunLengths run_lengths;
     void *numbers; /* in `scratch`, for the page at hand */
     size_t numbers_count;
     /* In the background. */
@@ -127,10 +138,12 @@ struct ParquetWriter {
     size_t strings_left;
     ColumnEncoder *encoders; /* the first is for the writer's thread, the others for tasks */
     uint32_t encoders_count;
-    /* While `is_encoding`, tasks own `encoding`, `appended`, `out`, `at` and `checksums`. */
+    /* While `is_encoding`, tasks own these two groups, `appended`, `out`, `at` and `checksums`. */
     bool is_encoding;
     RowGroup encoding;
-    _Atomic uint32_t columns_taken, columns_encoded;
+    RowGroup encoded; /* the one before: chunks and their pages' places, without values */
+    bool has_encoded; /* it is not appended yet */
+    _Atomic uint32_t steps_taken;
     _Atomic bool has_failed;
     Scope *appended;
     StrBuf out;  /* bytes that were not written yet */
@@ -146,6 +159,13 @@ struct ParquetWriter {
 static inline uint32_t page_values_count(const Leaf *leaf, const PageValues *page)
 {
     return leaf->is_list ? page->entries.count : page->rows;
+}
+
+/* The keys of a table's file are distinct, and ascend bytewise. */
+static inline bool is_table_key(const ParquetWriter *writer, const Leaf *leaf)
+{
+    return leaf == writer->leaves && writer->options.lossless && writer->options.sorted_columns &&
+           leaf->type.oid == OID_BYTEA;
 }
 
 static inline uint64_t writer_position(const ParquetWriter *writer)
@@ -185,6 +205,16 @@ Status row_group_await(Ctx *ctx, ParquetWriter *writer);
 /* dictionary.c: the code of each value of the encoder's column, in its scratch scope, and its
    dictionary; *codes is NULL if there are too many distinct ones. */
 Status dictionary_build(Ctx *ctx, ColumnEncoder *encoder, uint32_t **codes);
+
+/* key_run.c: true if these keys, at least one, begin or continue a page of consecutive ones. The
+   page has then taken them, and the caller counts them. */
+bool key_run_extend(PageValues *page, const StrView *keys, uint32_t count);
+/* Sets all values of the page, if it is a run. */
+void key_run_expand(PageValues *page);
+/* The bytes that the keys of a run do not share with the key before them. */
+uint64_t key_run_suffix_bytes(const PageValues *page);
+/* Appends a run to encoder->page as ENCODING_DELTA_BYTES. `numbers` has two for each key. */
+void key_run_write(ColumnEncoder *encoder, const PageValues *page, uint32_t *numbers);
 
 /* encode.c: the pages of the gathered column number `at`, its filter and its page bounds. */
 Status column_encode(Ctx *ctx, ColumnEncoder *encoder, uint32_t at, ColumnBuffer *column);

@@ -15,7 +15,9 @@
 #define CHUNK_BYTES_MIN ((uint64_t)16 << 10)
 #define WIDE_ROW_BYTES  512
 #define WIDE_PAGE_ROWS  128
-/* Of compression, which takes most of the time of a move of wide rows. */
+/* Of zstd. Its default takes half as long again for pages this small, and saves little. */
+#define ZSTD_LEVEL      2
+/* Compression takes most of the time of a move of wide rows. */
 #define WIDE_LEVEL      1
 #define FILE_GROUPS_MAX 64u
 #define FILE_CHUNKS_MAX 16384u
@@ -221,10 +223,11 @@ static Status begin_file(Ctx *ctx, RosWriter *writer, uint32_t page_rows)
 {
     Status st = OK;
     RosStore *store = writer->spec.store;
+    int usual_level = writer->spec.compression == COMPRESSION_ZSTD ? ZSTD_LEVEL : 0;
     ParquetWriterOptions options = {.columns = writer->columns,
                                     .columns_count = writer->spec.schema->columns_count + 1,
                                     .compression = writer->spec.compression,
-                                    .level = page_rows == WIDE_PAGE_ROWS ? WIDE_LEVEL : 0,
+                                    .level = page_rows == WIDE_PAGE_ROWS ? WIDE_LEVEL : usual_level,
                                     .group_rows = writer->spec.group_rows,
                                     .page_rows = page_rows,
                                     .sorted_columns = 1,

@@ -207,6 +207,7 @@ Status wos_cursor_seek(Ctx *ctx, WosCursor *cursor, Str key, bool has_key)
 {
     struct WosCursorState *state = cursor->state;
 
+    rocks_note_seek(state->wos, SEEK_RANGE);
     if (!state->spec.descending) {
         version_key_make(&state->seek, state->spec.relation, key, TIMESTAMP_MAX, 0);
         rocksdb_iter_seek(state->iter, state->seek.ptr, state->seek.len);
@@ -635,12 +636,22 @@ done:
 
 /* --- figures ------------------------------------------------------------------------------- */
 
-static uint64_t property(Wos *wos, const char *name)
+uint64_t rocks_property(Wos *wos, const char *name)
 {
     uint64_t value = 0;
 
     rocksdb_property_int_cf(wos->db, wos->families[FAMILY_ROWS], name, &value);
     return value;
+}
+
+uint64_t rocks_level0_files(Wos *wos)
+{
+    char *text = rocksdb_property_value_cf(wos->db, wos->families[FAMILY_ROWS],
+                                           "rocksdb.num-files-at-level0");
+    uint64_t count = text ? strtoull(text, NULL, 10) : 0;
+
+    rocksdb_free(text);
+    return count;
 }
 
 /* "# entries=17; raw key size=…": the number after `name`. */
@@ -660,20 +671,14 @@ void wos_stats(Wos *wos, WosStats *out)
                                            "rocksdb.aggregated-table-properties");
 
     *out = (WosStats){
-        .files_bytes = property(wos, "rocksdb.live-sst-files-size"),
-        .level0_files = 0,
-        .compaction_bytes = property(wos, "rocksdb.estimate-pending-compaction-bytes"),
+        .files_bytes = rocks_property(wos, "rocksdb.live-sst-files-size"),
+        .level0_files = rocks_level0_files(wos),
+        .compaction_bytes = rocks_property(wos, "rocksdb.estimate-pending-compaction-bytes"),
     };
     if (text) {
         out->entries = number_after(text, "# entries=");
         out->raw_bytes =
             number_after(text, "raw key size=") + number_after(text, "raw value size=");
-        rocksdb_free(text);
-    }
-    text = rocksdb_property_value_cf(wos->db, wos->families[FAMILY_ROWS],
-                                     "rocksdb.num-files-at-level0");
-    if (text) {
-        out->level0_files = strtoull(text, NULL, 10);
         rocksdb_free(text);
     }
     rocks_leave(wos);

@@ -147,6 +147,7 @@ static Status look_up(Ctx *ctx, Wos *wos, const Lookup *lookup, WosVersion *vers
     KeyIterator *iterator = take_iterator(wos, lookup->relation);
     st = find_version(ctx, wos, iterator, lookup, version, found);
     return_iterator(wos, iterator, st);
+    rocks_note_seek(wos, SEEK_KEY);
     rocks_leave(wos);
     return st;
 }

@@ -37,6 +37,8 @@ struct Wos {
     _Atomic uint64_t filters_done; /* orders what compactions read before what wos_close frees */
     _Atomic Timestamp bare_ts;     /* no tombstone at or below it has a version below it */
     _Atomic uint64_t files_epoch;  /* counts the calls of rocks_drop_iterators */
+    _Atomic uint64_t seek_units;   /* the sum of the SeekCosts since the last review */
+    uint64_t wasted_bytes;         /* what level 0 has cost seeks, in bytes of a compaction */
     KeyIterator *_Atomic iterators[ROCKS_ITERATORS_MAX]; /* idle ones, for lookups */
 
     Mutex reopening;
@@ -61,6 +63,14 @@ bool rocks_reopen(Wos *wos, char **error);
 
 /* Call it with the Wos after the rows or their files have changed, and before `db` is closed. */
 void rocks_drop_iterators(void *arg);
+
+/* Figures of the rows; 0 if unknown. REQUIRES: entered. */
+uint64_t rocks_property(Wos *wos, const char *name);
+uint64_t rocks_level0_files(Wos *wos);
+
+/* What a seek costs in each file of level 0. A key is mostly turned away by the file's filter. */
+typedef enum SeekCost { SEEK_KEY = 1, SEEK_RANGE = 4 } SeekCost;
+void rocks_note_seek(Wos *wos, SeekCost cost);
 
 /* Puts what `arg` says into a batch. */
 typedef void (*FillBatch)(const Wos *wos, rocksdb_writebatch_t *batch, const void *arg);

@@ -294,6 +294,9 @@ static void make_options(Wos *wos)
     wos->db_options = rocksdb_options_create();
     rocksdb_options_set_env(wos->db_options, wos->env);
     rocks_call_after_compactions(wos->db_options, rocks_drop_iterators, wos);
+    /* A compaction reads its files in turn. In an object store whose cache has no block for each of
+       them, every small read would fetch a whole block again. */
+    rocksdb_options_compaction_readahead_size(wos->db_options, 128 << 10);
     /* Each change writes a new manifest, which counts once it is synced. A power failure can leave
        a hole in an appended record, and RocksDB would then refuse to open. */
     rocksdb_options_set_max_manifest_file_size(wos->db_options, 1);

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/host.h"
 #include "os/random.h"
 #include "os/sim_disk.h"
 
@@ -27,6 +28,7 @@ static Files *files;
 static char dir[64];
 static Timestamp horizon;
 static RelationId gone;
+static size_t load_bytes;
 
 static Timestamp get_horizon(void *arg)
 {
@@ -44,6 +46,7 @@ static Wos *open_wos(void)
 {
     WosOptions options = {.files = files,
                           .dir = dir,
+                          .load_bytes = load_bytes,
                           .cache_bytes = 1 << 20,
                           .horizon = get_horizon,
                           .dropped = is_dropped};
@@ -274,6 +277,37 @@ static void appended_files_are_joined(void **state)
         expect(wos, &key, 1, 10, "row");
     wos_close(wos);
     assert_in_range(table_files_count(), 1, 8);
+}
+
+static uint64_t level0_files(Wos *wos)
+{
+    WosStats stats;
+
+    wos_stats(wos, &stats);
+    return stats.level0_files;
+}
+
+static void many_reads_have_level_0_compacted(void **state)
+{
+    enum { LOADS = 12, READS = 5000, POLLS_MAX = 6000, POLL_NS = 10000000 };
+
+    (void)state;
+    load_bytes = 1 << 20;
+    Wos *wos = open_wos();
+    for (Timestamp ts = 1; ts <= LOADS; ts++)
+        load(wos, (Version[]){{RELATION, "a", 1, ts, "first"}, {RELATION, "z", 1, ts, "last"}}, 2);
+    expect(wos, "a", 1, LOADS, "first");
+    assert_true(level0_files(wos) >= LOADS - 1);
+    for (int i = 0; i < READS; i++)
+        expect(wos, "z", 1, LOADS, "last");
+    assert_true(wos_has_seeks_to_review(wos));
+    wos_review_seeks(wos);
+    assert_false(wos_has_seeks_to_review(wos));
+    for (int i = 0; i < POLLS_MAX && level0_files(wos); i++)
+        assert_int_equal(host_sleep_until(&ctx, clock_mono_ns() + POLL_NS), OK);
+    assert_int_equal(level0_files(wos), 0);
+    expect(wos, "a", 1, 3, "first");
+    wos_close(wos);
 }
 
 static void meta_is_durable_and_atomic(void **state)
@@ -643,6 +677,7 @@ static int set_up(void **state)
     assert_non_null(mkdtemp(dir));
     horizon = 0;
     gone = 0;
+    load_bytes = 0;
     return 0;
 }
 
@@ -664,6 +699,7 @@ int main(void)
         TEST(ingesting_twice_changes_nothing),
         TEST(meta_is_durable_and_atomic),
         TEST(appended_files_are_joined),
+        TEST(many_reads_have_level_0_compacted),
         TEST(sizes_and_splits_are_in_proportion),
         TEST(interrupted_loads_are_swept),
         TEST(it_goes_on_after_errors_of_the_disk),

@@ -33,6 +33,10 @@ typedef struct WosOptions {
     Timestamp (*moved)(void *state, RelationId relation, Str key, bool *in_files);
     void (*moved_close)(void *state);
     void *moved_arg;
+    /* A reader calls it now and then while wos_has_seeks_to_review. It must not wait. May be NULL.
+     */
+    void (*review_due)(void *arg);
+    void *review_arg;
 } WosOptions;
 
 Status wos_open(Ctx *ctx, const WosOptions *options, Wos **out);
@@ -156,6 +160,9 @@ void wos_compact(Wos *wos);
 void wos_compact_relation(Wos *wos, RelationId relation);
 /* Makes one file of several small ones that lie next to each other. */
 void wos_join_small_files(Wos *wos);
+bool wos_has_seeks_to_review(const Wos *wos);
+/* Starts a compaction in the background if reads would gain enough by it. One thread only. */
+void wos_review_seeks(Wos *wos);
 
 /* Compacts. *is_done: no version that was replaced at or below `ts` is left, nor a tombstone.
    REQUIRES: the horizon and the flushes have passed `ts`. */
