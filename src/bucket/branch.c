@@ -242,7 +242,8 @@ static Status cut_parts(Ctx *ctx, Scope *scope, const Creation *self, const Root
         const Part *part = &root->parts.data[i];
         Str omitted = self->request->omitted_sets;
 
-        if (part->branch_group == parent->group &&
+        /* A set that is still being founded has no rows, and may never get a quorum. */
+        if (part->branch_group == parent->group && part->born_ts &&
             !(omitted.len && memchr(omitted.ptr, (int)part->set, omitted.len)))
             array_push(scope, &cut->parts, *part);
     }

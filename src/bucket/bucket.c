@@ -66,8 +66,8 @@ static void on_commit_awaited(void *arg)
     Bucket *bucket = arg;
 
     mutex_lock(&bucket->mutex);
-    bucket->shipper.asked++;
-    condition_signal(&bucket->shipper.wakes);
+    if (++bucket->shipper.asked >= bucket->shipper.awaited)
+        condition_signal(&bucket->shipper.wakes);
     mutex_unlock(&bucket->mutex);
 }
 

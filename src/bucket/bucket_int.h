@@ -31,6 +31,7 @@ typedef struct Service {
     Condition wakes;
     uint64_t asked;        /* the number of the last request */
     uint64_t done, failed; /* the last that a round has served, and that one has failed to */
+    uint64_t awaited;      /* commits with a lower number need not wake the thread */
     Status status;         /* of the last round */
     char *failure;
     int64_t failing_ns; /* since when it has had a failure */
@@ -82,9 +83,13 @@ struct Bucket {
     uint64_t version, stored_version; /* of `head`, and of what the store is known to have */
     _Atomic uint64_t stored_counter;  /* of the last head that is known to be written */
     Timestamp stored_ts;
+    uint64_t asked_before_stored; /* shipper.asked, before that head acknowledged its commits */
     Timestamp published_ts; /* the end of the newest checkpoint that the store is known to have */
     StoreTag tag;
     bool is_writing; /* a thread writes the head, and owns `tag` */
+    /* The writer's: what the store has under `tag`. It takes no additions if that is in doubt. */
+    Head *written;
+    size_t room_offset, room_bytes; /* the zeros that end that object */
     /* The writer's: heads are written at intervals until `paced_ns`, the next at `turn_ns`. */
     int64_t paced_ns, turn_ns;
     bool needs_base; /* the log cannot go on before a checkpoint that needs none */
@@ -147,12 +152,24 @@ Status owner_lose_to(Ctx *ctx, Bucket *bucket, const Head *head);
 void owner_claim(const Bucket *bucket, Head *head, uint64_t token);
 /* Returns when the store has the head as it is now. With `renews` it is written in any case. */
 Status owner_sync(Ctx *ctx, Bucket *bucket, bool renews);
+/* Whether commits are appended to the head instead of replacing it. */
+bool owner_appends(const Bucket *bucket);
 /* Asks for a round and waits for it. Is entered and left with the mutex held. */
 Status service_ask_locked(Ctx *ctx, Bucket *bucket, Service *service);
 /* The service's thread tells the outcome for the requests up to `ticket`, and clears the error. */
 void service_report(Bucket *bucket, Service *service, uint64_t ticket, Ctx *ctx);
 /* Waits for a request or the deadline. False: the thread is to end. */
 bool service_rest(Bucket *bucket, Service *service, int64_t deadline_ns, uint64_t *ticket);
+
+/* gather.c: the log's uploader waits for the clients that its last round has served. */
+typedef struct Gathering {
+    uint64_t ticket;    /* of the last round */
+    int64_t round_ns;   /* how long a round takes, smoothed */
+    uint32_t skips;     /* rounds that do not wait, because waiting was in vain */
+    uint32_t skips_max; /* doubles with each wait in vain */
+} Gathering;
+/* After a round that took `round_ns` and served the requests up to `ticket`. */
+void gather_commits(Bucket *bucket, Gathering *self, uint64_t ticket, int64_t round_ns);
 
 /* shipper.c, publisher.c: their threads, which get the Bucket. */
 void shipper_run(void *arg);

@@ -6,6 +6,7 @@
 #include "bucket/bucket_int.h"
 
 #include "base/memory.h"
+#include "bucket/format/addition.h"
 #include "os/clock.h"
 #include "os/file_wait.h"
 #include "os/host.h"
@@ -22,6 +23,8 @@
    at this interval for a while. */
 #define PACE_NS         (11 * SECOND_NS / 10)
 #define PACED_NS        (600 * SECOND_NS)
+/* An object has room for a full tail, and this much for the frames of its additions. */
+#define FRAMES_BYTES    ((size_t)16 << 10)
 
 /* --- services ------------------------------------------------------------------------------- */
 
@@ -177,6 +180,59 @@ done:
     return st;
 }
 
+bool owner_appends(const Bucket *bucket)
+{
+    return bucket->gate && stores_can_patch(bucket->stores);
+}
+
+/* As head_write, but zeros follow the head, which its additions will overwrite. */
+static Status replace_with_room(Ctx *ctx, Bucket *bucket, Head *next, bool *is_written)
+{
+    StrBuf bytes = {0};
+
+    next->counter++;
+    head_encode(&bytes, next);
+    bucket->room_offset = bytes.len;
+    bucket->room_bytes = HEAD_TAIL_BYTES_MAX - next->tail_bytes + FRAMES_BYTES;
+    memset(strbuf_reserve(&bytes, bucket->room_bytes), 0, bucket->room_bytes);
+    bytes.len += bucket->room_bytes;
+    Status st = stores_put_if(ctx, bucket->stores, key_of_group(FOLDER_HEADS, next->group).text,
+                              strbuf_str(&bytes), &bucket->tag, is_written);
+    strbuf_free(&bytes);
+    return st;
+}
+
+/* As head_write, but adds to the stored version if `next` only has more commits (OBJ-15). */
+static Status append_or_replace(Ctx *ctx, Bucket *bucket, Head *next, bool *is_written)
+{
+    Status st;
+    StrBuf addition = {0};
+
+    next->takes_additions = next->state == HEAD_OWNED && owner_appends(bucket);
+    if (addition_encode(&addition, bucket->written, next) && addition.len <= bucket->room_bytes) {
+        next->counter++;
+        st = stores_patch_if(ctx, bucket->stores, key_of_group(FOLDER_HEADS, next->group).text,
+                             (StorePatch){bucket->room_offset, strbuf_str(&addition)}, &bucket->tag,
+                             is_written);
+        bucket->room_offset += addition.len;
+        bucket->room_bytes -= addition.len;
+        if (st == E_DISK_FULL) { /* the replacement that follows can use the store's reserve */
+            error_clear(ctx);
+            st = OK;
+        }
+    } else if (next->takes_additions) {
+        st = replace_with_room(ctx, bucket, next, is_written);
+    } else {
+        st = head_write(ctx, bucket->stores, next, &bucket->tag, is_written);
+    }
+    if (*is_written && next->takes_additions)
+        head_copy(bucket->written, next);
+    else
+        bucket->written->takes_additions = false;
+    strbuf_free(&addition);
+    return st;
+}
+
 /* REQUIRES: this thread has set is_writing. */
 static Status write_head(Ctx *ctx, Bucket *bucket)
 {
@@ -194,12 +250,12 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
             TRY(host_sleep_until(ctx, bucket->turn_ns));
         TRY(bucket_check_lost(ctx, bucket));
         mutex_lock(&bucket->mutex);
-        *copy = *bucket->head;
+        head_copy(copy, bucket->head);
         bucket->head->counter++;
         version = bucket->version;
         mutex_unlock(&bucket->mutex);
         start_ns = clock_boot_ns();
-        st = head_write(ctx, bucket->stores, copy, &bucket->tag, &is_written);
+        st = append_or_replace(ctx, bucket, copy, &is_written);
         bucket->turn_ns = clock_mono_ns() + PACE_NS;
         if (!is_written && stores_counts(bucket->stores)->throttled != throttled)
             bucket->paced_ns = bucket->turn_ns + PACED_NS;
@@ -214,10 +270,11 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
     mutex_lock(&bucket->mutex);
     bucket->stored_version = version;
     bucket->stored_ts = copy->through_ts;
+    bucket->asked_before_stored = bucket->shipper.asked;
     bucket->published_ts = copy->checkpoints_count ? head_newest(copy)->end_ts : 0;
     mutex_unlock(&bucket->mutex);
     if (bucket->gate) {
-        gate_confirm(bucket->gate, copy->through_ts);
+        st = gate_confirm(ctx, bucket->gate, copy->through_ts);
         adjust_gate(bucket);
     }
 done:

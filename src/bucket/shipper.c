@@ -80,7 +80,8 @@ static Status store_blocks(Ctx *ctx, Shipper *self, bool closes_segment, bool is
     Bucket *bucket = self->bucket;
     Head *head = bucket->head;
     size_t bytes = head->tail_bytes + self->blocks.len;
-    bool is_segment = bytes && (closes_segment || self->named.count || bytes > sizeof head->tail);
+    size_t tail_max = owner_appends(bucket) ? HEAD_TAIL_BYTES_MAX : HEAD_SHORT_TAIL_BYTES;
+    bool is_segment = bytes && (closes_segment || self->named.count || bytes > tail_max);
     Timestamp held_ts;
 
     if (is_segment)
@@ -265,9 +266,13 @@ static Status run_round(Ctx *ctx, Shipper *self, uint64_t ticket)
                    : OK;
     if (!self->cursor)
         find_position(self, through_ts);
-    if (is_asked)
-        TRY(checkpoint_sync_log(ctx, storage));
-    Timestamp end_ts = storage_synced_ts(storage);
+    Timestamp end_ts;
+    /* OBJ-16: waiting commits go to the store while the WAL syncs them. */
+    if (!is_asked || !bucket->gate || !log_cursor_read_ahead(self->cursor, &end_ts)) {
+        if (is_asked)
+            TRY(checkpoint_sync_log(ctx, storage));
+        end_ts = storage_synced_ts(storage);
+    }
     TRY(parts_store_facts(ctx, bucket));
     TRY(mark_legal_holds(ctx, self));
     TRY(ship_through(ctx, self, end_ts));
@@ -284,9 +289,12 @@ void shipper_run(void *arg)
     Ctx ctx = {.cancel = &bucket->is_stopping};
     int64_t due_ns = 0;
     uint64_t ticket;
+    Gathering gathering = {0};
 
     while (service_rest(bucket, &bucket->shipper, due_ns, &ticket)) {
-        due_ns = clock_mono_ns() + bucket->ship_ns;
+        int64_t start_ns = clock_mono_ns();
+
+        due_ns = start_ns + bucket->ship_ns;
         Status st = run_round(&ctx, &self, ticket);
         if (st != OK) {
             forget_position(&self);
@@ -296,6 +304,8 @@ void shipper_run(void *arg)
         bucket->needs_base |= st == E_SNAPSHOT_TOO_OLD; /* a full disk has lost the slot */
         mutex_unlock(&bucket->mutex);
         service_report(bucket, &bucket->shipper, ticket, &ctx);
+        if (st == OK && bucket->commits_to_store)
+            gather_commits(bucket, &gathering, ticket, clock_mono_ns() - start_ns);
     }
     forget_position(&self);
     strbuf_free(&self.records);

@@ -23,6 +23,7 @@ typedef struct Client {
 
 struct Stores {
     const char *url;
+    bool can_patch;
     StoreCounts counts;
     _Atomic(const char *) landmark;
     Mutex mutex;
@@ -97,8 +98,10 @@ Status stores_open(Ctx *ctx, Scope *scope, const char *url, Stores **out)
     condition_init(&stores->turn_ended);
     scope_defer(scope, close_clients, stores);
     Status st = take(ctx, stores, &client);
-    if (st == OK)
+    if (st == OK) {
         stores->url = scope_strdup(scope, client->store->location);
+        stores->can_patch = client->store->ops->patch_if != NULL;
+    }
     give_back(client);
     return st;
 }
@@ -176,6 +179,19 @@ Status stores_put_if(Ctx *ctx, Stores *stores, const char *key, Str bytes, Store
 {
     *is_written = false;
     WITH_CLIENT(store->ops->put_if(ctx, store, key, bytes, tag, is_written));
+}
+
+bool stores_can_patch(const Stores *stores)
+{
+    return stores->can_patch;
+}
+
+Status stores_patch_if(Ctx *ctx, Stores *stores, const char *key, StorePatch patch, StoreTag *tag,
+                       bool *is_written)
+{
+    ASSERT(stores->can_patch);
+    *is_written = false;
+    WITH_CLIENT(store->ops->patch_if(ctx, store, key, patch, tag, is_written));
 }
 
 Status stores_erase(Ctx *ctx, Stores *stores, const char *key)

@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import sys
 import tempfile
 import threading
@@ -474,12 +475,13 @@ def test_a_running_cluster_moves_in_and_a_survivor_takes_over(program):
     with cluster:
         cluster.leader().rows(TABLE.format("t", "") + TABLE.format("s", "WITH (shard_key = 'k', shards = 3)"))
         cluster.leader().rows(ROWS.format("t", 1, 20000) + ROWS.format("s", 1, 20000))
+        cluster.await_logs()
         cluster.flags = flags
         for node in reversed(cluster.roles()):
             node.stop()
             node.start().ready()
             cluster.await_health()
-        wait_for(lambda: all(sum(path.match("bucket/state") for path in wire.list_files(node.data)) == 4 for node in cluster.nodes),
+        wait_for(lambda: all(sum(path.match("bucket/state") for path in wire.list_files(node.data)) == 7 for node in cluster.nodes),
                  "the move", 120)
         leader, survivor, third = cluster.roles()
         survivor.stop()  # so the store has commits that it lacks
@@ -497,6 +499,21 @@ def test_a_running_cluster_moves_in_and_a_survivor_takes_over(program):
             await_rows(heir, table, 20005)
 
 
+def test_a_founder_gets_the_commits_that_only_the_store_has(program):
+    with StoredCluster(program, size=0) as cluster:
+        node = cluster.new().launch("--object-store", cluster.store, "--autovacuum=off").ready()
+        node.rows(TABLE.format("t", "") + ROWS.format("t", 1, 10))
+        node.pause()
+        shutil.copytree(node.data / "log", node.disk / "earlier")
+        node.process.send_signal(signal.SIGCONT)
+        node.rows(ROWS.format("t", 11, 15))
+        node.kill()
+        shutil.rmtree(node.data / "log")
+        (node.disk / "earlier").rename(node.data / "log")
+        node.start().ready()
+        await_rows(cluster.add(), "t", 15)
+
+
 def test_an_encrypted_cluster_rotates_and_fails_over(program):
     cluster = StoredCluster(program, flags=FORGETFUL)
     key = ("--encryption-key-file", cluster.secret("key"))
@@ -507,6 +524,7 @@ def test_an_encrypted_cluster_rotates_and_fails_over(program):
             leader.rows(TABLE.format(table, options) + ROWS.format(table, 1, 5000) + f"INSERT INTO {table} VALUES (0, 'ZqXv93hTkPw71LmB')")
         for node in (third, leader):
             node.rows("SELECT dbaspot_rotate_data_key()")
+        cluster.await_logs()
         seen = second.text().count("LOG:  rebased")
         leader.rows("DELETE FROM t WHERE k = 5000; CHECKPOINT")
         wait_for(lambda: second.text().count("LOG:  rebased") > seen, "a rebase")

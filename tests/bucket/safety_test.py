@@ -4,6 +4,7 @@
 
     tests/bucket/safety_test.py PROGRAM [TEST...]"""
 
+import concurrent.futures
 import contextlib
 import os
 import shutil
@@ -53,6 +54,62 @@ def test_a_lost_head_stops_everything_that_needs_it(site):
     site.branch("reset", "main", "--from", "dev")
     site.collect()
     equal(value(site.open("b"), "select count(*) from t"), "5000")
+
+
+def head_format(head):
+    return int.from_bytes(head.read_bytes()[8:12], "little")
+
+
+@case
+def test_commits_are_appended_to_the_head(site):
+    server = site.open("a")
+    sql(server, "create table t (id int primary key)")
+    head = only_head(site)
+    before = int(value(server, "select uploaded_bytes from dbaspot.object_store"))
+    sql(server, *(f"insert into t values ({i})" for i in range(300)))
+    sent = int(value(server, "select uploaded_bytes from dbaspot.object_store")) - before
+    expect(sent < 300 * 2000, f"300 commits have sent {sent} bytes")
+    kill(server)
+    equal(head_format(head), 3)
+    whole = head.read_bytes()
+    last, end = whole.rfind(b"dbspotAD"), len(whole.rstrip(b"\0")) + 4
+    torn = whole[last:end][:-12]  # as a crash leaves it
+    head.write_bytes(whole[:end] + torn + whole[end + len(torn):])
+    server = site.open("b", "--force")
+    equal(value(server, "select count(*) from t"), "300")
+    sql(server, "insert into t values (300)")
+    server.stop()
+    equal(head_format(head), 2)
+    equal(value(site.open("c"), "select count(*) from t"), "301")
+
+
+@case
+def test_readers_see_a_whole_head_beside_commits(site):
+    server = site.open("a")
+    sql(server, "create table t (id int)")
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        writer = thread.submit(sql, server, *(f"insert into t values ({i})" for i in range(2000)))
+        while not writer.done():
+            equal(list(site.branches()), ["main"])
+        writer.result()
+
+
+@case
+def test_a_directory_gets_the_commits_that_only_the_store_has(site):
+    """A commit goes to both at once, so a crash can keep it from the WAL alone."""
+    server = site.open("a", "--autovacuum=off")
+    sql(server, "create table t (id serial primary key, v text unique)", "insert into t (v) values ('a')")
+    copy_running(site, server, "earlier")
+    sql(server, "insert into t (v) values ('b')", "create table u as select 7")
+    kill(server)
+    shutil.rmtree(site.data("a") / "log")
+    (site.data("earlier") / "log").rename(site.data("a") / "log")
+    server = site.open("a")
+    sql(server, "insert into t (v) values ('c')")
+    both = "select string_agg(v, '' order by id) || (table u) from t"
+    equal(value(server, both), "abc7")
+    kill(server)
+    equal(value(site.open("b", "--force"), both), "abc7")
 
 
 @case
@@ -278,13 +335,13 @@ def test_a_full_store_can_be_emptied(site):
         sql(dev, LOAD.format("u", 400000))
         dev.stop()
         fill(disk / "other")
-        equal(error(server, "insert into t select md5(g::text) from generate_series(1, 5000) g"), "08007")
+        equal(error(server, "insert into t select md5(g::text) from generate_series(1, 20000) g"), "08007")
         wait_for(lambda: "is full" in server.text(), "the log")
         equal(sql(server, "select kind, detail like '%is full%' from dbaspot.problems"), [["archive_failing", "t"]])
         sql(server, "select dbaspot_drop_branch('dev')", "select dbaspot_collect_objects()")
         wait_for(lambda: error(server, "insert into t values ('')") is None and not sql(server, "table dbaspot.problems"), "the recovery")
         server.stop()
-        equal(value(site.open("b"), "select count(*) from t where v <> ''"), "5000")
+        equal(value(site.open("b"), "select count(*) from t where v <> ''"), "20000")
 
 
 if __name__ == "__main__":

@@ -10,17 +10,24 @@
 #define HEADER_BYTES (MAGIC_BYTES + sizeof(uint32_t) + sizeof(uint64_t))
 
 static const char magics[ENVELOPE_KINDS_COUNT][MAGIC_BYTES + 1] = {
-    [ENVELOPE_ROOT] = "dbspotRT",  [ENVELOPE_HEAD] = "dbspotHD",  [ENVELOPE_IMAGE] = "dbspotCP",
-    [ENVELOPE_NAMES] = "dbspotNM", [ENVELOPE_BLOCK] = "dbspotLG", [ENVELOPE_USAGE] = "dbspotUS",
-    [ENVELOPE_STATE] = "dbspotST", [ENVELOPE_TABLE] = "dbspotFT", [ENVELOPE_TENANTS] = "dbspotTN",
+    [ENVELOPE_ROOT] = "dbspotRT",    [ENVELOPE_HEAD] = "dbspotHD",
+    [ENVELOPE_IMAGE] = "dbspotCP",   [ENVELOPE_NAMES] = "dbspotNM",
+    [ENVELOPE_BLOCK] = "dbspotLG",   [ENVELOPE_USAGE] = "dbspotUS",
+    [ENVELOPE_STATE] = "dbspotST",   [ENVELOPE_TABLE] = "dbspotFT",
+    [ENVELOPE_TENANTS] = "dbspotTN", [ENVELOPE_ADDITION] = "dbspotAD",
 };
 
 size_t envelope_begin(StrBuf *out, EnvelopeKind kind)
 {
+    return envelope_begin_format(out, kind, BUCKET_FORMAT);
+}
+
+size_t envelope_begin_format(StrBuf *out, EnvelopeKind kind, uint32_t format)
+{
     size_t start = out->len;
 
     strbuf_append(out, magics[kind], MAGIC_BYTES);
-    bytes_put_u32(out, BUCKET_FORMAT);
+    bytes_put_u32(out, format);
     bytes_put_u64(out, 0);
     return start;
 }
@@ -33,7 +40,7 @@ void envelope_end(StrBuf *out, size_t start)
     bytes_put_u32(out, crc32c(0, out->ptr + start, out->len - start));
 }
 
-static Status fail_damaged(Ctx *ctx, const char *name)
+Status envelope_fail_damaged(Ctx *ctx, const char *name)
 {
     return error_raise(ctx, E_DATA_CORRUPTED, "\"%s\" of the object store is damaged", name);
 }
@@ -43,40 +50,53 @@ Status envelope_open(Ctx *ctx, EnvelopeKind kind, const char *name, Str *rest, B
     ByteReader reader = {.rest = *rest};
     bool is_ours = str_is(bytes_take(&reader, MAGIC_BYTES), magics[kind]);
     uint32_t version = bytes_take_u32(&reader);
+    uint32_t newest = kind == ENVELOPE_HEAD ? BUCKET_FORMAT_ADDITIONS : BUCKET_FORMAT;
 
-    if (is_ours && version > BUCKET_FORMAT)
+    if (is_ours && version > newest)
         return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
                            "\"%s\" of the object store has format %u, this program supports %u",
-                           name, version, BUCKET_FORMAT);
+                           name, version, newest);
     *out = (ByteReader){.rest = bytes_take(&reader, bytes_take_u64(&reader))};
     uint32_t checksum = bytes_take_u32(&reader);
     if (!is_ours || version == 0 || reader.bad ||
         checksum != crc32c(0, rest->ptr, HEADER_BYTES + out->rest.len))
-        return fail_damaged(ctx, name);
+        return envelope_fail_damaged(ctx, name);
     *rest = reader.rest;
     return OK;
 }
 
+bool envelope_try_open(EnvelopeKind kind, Str *rest, ByteReader *out)
+{
+    if (rest->len <= HEADER_BYTES || memcmp(rest->ptr, magics[kind], MAGIC_BYTES) != 0)
+        return false;
+    Ctx ctx = {0};
+    bool is_sound = envelope_open(&ctx, kind, "", rest, out) == OK;
+    ctx_free(&ctx);
+    return is_sound;
+}
+
+uint32_t envelope_format(Str bytes)
+{
+    ByteReader reader = {.rest = bytes};
+
+    (void)bytes_take(&reader, MAGIC_BYTES);
+    return bytes_take_u32(&reader);
+}
+
 bool envelope_follows(EnvelopeKind kind, Str bytes)
 {
-    bool is_found = false;
     ByteReader reader;
-    Ctx ctx = {0};
 
-    for (size_t at = 1; !is_found && at + HEADER_BYTES < bytes.len; at++) {
-        Str rest = {bytes.ptr + at, bytes.len - at};
-
-        is_found = memcmp(rest.ptr, magics[kind], MAGIC_BYTES) == 0 &&
-                   envelope_open(&ctx, kind, "", &rest, &reader) == OK;
-        error_clear(&ctx);
+    for (size_t at = 1; at < bytes.len; at++) {
+        if (envelope_try_open(kind, &(Str){bytes.ptr + at, bytes.len - at}, &reader))
+            return true;
     }
-    ctx_free(&ctx);
-    return is_found;
+    return false;
 }
 
 Status envelope_close(Ctx *ctx, const char *name, const ByteReader *reader)
 {
-    return reader->bad || reader->rest.len ? fail_damaged(ctx, name) : OK;
+    return reader->bad || reader->rest.len ? envelope_fail_damaged(ctx, name) : OK;
 }
 
 const char *envelope_take_text(Scope *scope, ByteReader *reader)

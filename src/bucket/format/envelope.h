@@ -9,7 +9,9 @@
 #include "bucket/format/names.h"
 
 /* Format 2 adds what clusters need to the ends of the root, a head and a directory's state. */
-#define BUCKET_FORMAT 2u
+#define BUCKET_FORMAT           2u
+/* Only a head that additions may follow has this format. Earlier programs would overlook them. */
+#define BUCKET_FORMAT_ADDITIONS 3u
 
 typedef enum EnvelopeKind {
     ENVELOPE_ROOT,
@@ -21,19 +23,26 @@ typedef enum EnvelopeKind {
     ENVELOPE_STATE,
     ENVELOPE_TABLE,
     ENVELOPE_TENANTS,
+    ENVELOPE_ADDITION,
     ENVELOPE_KINDS_COUNT
 } EnvelopeKind;
 
 /* Returns where it starts, for envelope_end. */
 size_t envelope_begin(StrBuf *out, EnvelopeKind kind);
+size_t envelope_begin_format(StrBuf *out, EnvelopeKind kind, uint32_t format);
 void envelope_end(StrBuf *out, size_t start);
 /* Takes one off the front of *rest; *out reads its contents. `name` is for messages.
    E_FEATURE_NOT_SUPPORTED for a later format, otherwise E_DATA_CORRUPTED. */
 Status envelope_open(Ctx *ctx, EnvelopeKind kind, const char *name, Str *rest, ByteReader *out);
+/* The same without an error. */
+bool envelope_try_open(EnvelopeKind kind, Str *rest, ByteReader *out);
+/* The format of the one that `bytes` begin with. REQUIRES: it can be opened. */
+uint32_t envelope_format(Str bytes);
 /* Whether a sound one begins anywhere after the first byte. */
 bool envelope_follows(EnvelopeKind kind, Str bytes);
 /* Fails unless the contents were well formed, and read to their end. */
 Status envelope_close(Ctx *ctx, const char *name, const ByteReader *reader);
+Status envelope_fail_damaged(Ctx *ctx, const char *name);
 
 /* A string without zero bytes, terminated in `scope`. */
 const char *envelope_take_text(Scope *scope, ByteReader *reader);

@@ -4,14 +4,22 @@
 // holes from its oldest checkpoint on. See head.h.
 #include "bucket/format/head.h"
 
+#include "bucket/format/addition.h"
+
 #define CHECKPOINT_BYTES   (OBJECT_ID_SIZE + 4 * sizeof(uint64_t))
 #define SPAN_BYTES         (OBJECT_ID_SIZE + sizeof(uint64_t))
 /* This follows the envelope, where 0.2.0 ignores it. That release refuses another field inside. */
 #define LEGAL_HOLD_TRAILER "legal hold\n"
 
+void head_copy(Head *to, const Head *from)
+{
+    memcpy(to, from, offsetof(Head, tail) + from->tail_bytes);
+}
+
 void head_encode(StrBuf *out, const Head *head)
 {
-    size_t start = envelope_begin(out, ENVELOPE_HEAD);
+    size_t start = envelope_begin_format(
+        out, ENVELOPE_HEAD, head->takes_additions ? BUCKET_FORMAT_ADDITIONS : BUCKET_FORMAT);
 
     bytes_put_u32(out, head->group);
     bytes_put_u32(out, head->epoch);
@@ -51,8 +59,10 @@ void head_encode(StrBuf *out, const Head *head)
     bytes_put_u64(out, head->cluster_id);
     bytes_put_u64(out, head->term);
     bytes_put_u64(out, (uint64_t)head->wake_ended_us);
+    if (head->takes_additions)
+        bytes_put_u8(out, head->has_legal_hold);
     envelope_end(out, start);
-    if (head->has_legal_hold)
+    if (head->has_legal_hold && !head->takes_additions)
         strbuf_append_str(out, STR(LEGAL_HOLD_TRAILER));
 }
 
@@ -110,10 +120,12 @@ Status head_decode(Ctx *ctx, uint32_t group, Str bytes, Head *out)
 {
     Status st = OK;
     StoreKey key = key_of_group(FOLDER_HEADS, group);
+    Str rest = bytes;
     ByteReader reader;
 
     memset(out, 0, sizeof *out);
-    TRY(envelope_open(ctx, ENVELOPE_HEAD, key.text, &bytes, &reader));
+    TRY(envelope_open(ctx, ENVELOPE_HEAD, key.text, &rest, &reader));
+    bool has_additions = envelope_format(bytes) == BUCKET_FORMAT_ADDITIONS;
     out->group = bytes_take_u32(&reader);
     out->epoch = bytes_take_u32(&reader);
     out->token = bytes_take_u64(&reader);
@@ -141,12 +153,18 @@ Status head_decode(Ctx *ctx, uint32_t group, Str bytes, Head *out)
     }
     if (reader.rest.len)
         out->wake_ended_us = (int64_t)bytes_take_u64(&reader);
-    out->has_legal_hold = bytes.len > 0;
-    reader.bad |= out->has_legal_hold && !str_is(bytes, LEGAL_HOLD_TRAILER);
+    if (has_additions) {
+        out->has_legal_hold = bytes_take_u8(&reader);
+    } else {
+        out->has_legal_hold = rest.len > 0;
+        reader.bad |= out->has_legal_hold && !str_is(rest, LEGAL_HOLD_TRAILER);
+    }
     reader.bad |= out->group != group || out->state >= HEAD_STATES_COUNT ||
                   out->origin >= ORIGINS_COUNT || out->retention_us < 0 || out->wake_us < 0 ||
                   out->wake_ended_us < 0;
     TRY(envelope_close(ctx, key.text, &reader));
+    if (has_additions)
+        TRY(additions_apply(ctx, key.text, rest, out));
 done:
     return st;
 }

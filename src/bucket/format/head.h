@@ -8,10 +8,12 @@
 #include "bucket/format/envelope.h"
 #include "storage/relation.h"
 
-#define HEAD_CHECKPOINTS_MAX 128u
-#define HEAD_SPANS_MAX       1024u
-#define HEAD_TAIL_BYTES_MAX  ((size_t)32 << 10)
-#define HEAD_ADDRESS_SIZE    272u
+#define HEAD_CHECKPOINTS_MAX  128u
+#define HEAD_SPANS_MAX        1024u
+#define HEAD_TAIL_BYTES_MAX   ((size_t)128 << 10)
+/* The limit for a head that each commit rewrites. */
+#define HEAD_SHORT_TAIL_BYTES ((size_t)32 << 10)
+#define HEAD_ADDRESS_SIZE     272u
 
 /* The numbers of these two are part of the format. */
 typedef enum HeadState { HEAD_RELEASED, HEAD_OWNED, HEAD_DROPPED, HEAD_STATES_COUNT } HeadState;
@@ -51,6 +53,7 @@ typedef struct Head {
         commits_to_store; /* the owner acknowledges nothing that is not here, and renews the head */
     bool is_behind;       /* the owner is still uploading commits */
     bool has_legal_hold;  /* OBJ-13 */
+    bool takes_additions; /* set by the owner for its own writes; never set by head_decode */
     uint32_t lag_ms;      /* how long it may wait before it uploads a commit */
     char address[HEAD_ADDRESS_SIZE]; /* where gateways reach it; may be empty */
     int64_t wake_us;                 /* when a released branch has work to do; 0: never */
@@ -65,9 +68,11 @@ typedef struct Head {
     uint32_t checkpoints_count, spans_count, tail_bytes;
     HeadCheckpoint checkpoints[HEAD_CHECKPOINTS_MAX]; /* oldest first; none: no database yet */
     HeadSpan spans[HEAD_SPANS_MAX]; /* from the oldest checkpoint's segment to next_segment */
-    char tail[HEAD_TAIL_BYTES_MAX]; /* the start of the next segment */
+    char tail[HEAD_TAIL_BYTES_MAX]; /* the start of the next segment; the last field */
 } Head;
 
+/* As an assignment, but leaves out the unused part of the tail. */
+void head_copy(Head *to, const Head *from);
 void head_encode(StrBuf *out, const Head *head);
 Status head_decode(Ctx *ctx, uint32_t group, Str bytes, Head *out);
 

@@ -2,6 +2,7 @@
 //
 // Any bytes as the contents of each record of an object store, in a valid envelope, so that the
 // checksum hides no parser. Accepted roots, heads and images are safe to use.
+#include "bucket/format/addition.h"
 #include "bucket/format/block.h"
 #include "bucket/format/envelope.h"
 #include "bucket/format/head.h"
@@ -32,6 +33,15 @@ static void use_head(Ctx *ctx, Scope *scope, Str bytes)
     head_encode(&again, head);
     ASSERT(head_decode(ctx, 1, strbuf_str(&again), head) == OK);
     strbuf_free(&again);
+}
+
+static void use_additions(Ctx *ctx, Scope *scope, StrBuf *buffer, Str input)
+{
+    Head *head = scope_new(scope, Head);
+
+    (void)additions_apply(ctx, "head", enveloped(buffer, ENVELOPE_ADDITION, input), head);
+    (void)additions_apply(ctx, "head", input, head);
+    ASSERT(head->tail_bytes <= sizeof head->tail);
 }
 
 static void use_sealed(Ctx *ctx, Scope *scope, StrBuf *buffer, Str input)
@@ -74,6 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             (void)root_end_loans(&root, root.loans.data[0].from);
     }
     use_head(&ctx, scope, enveloped(&buffer, ENVELOPE_HEAD, input));
+    use_additions(&ctx, scope, &buffer, input);
     use_sealed(&ctx, scope, &buffer, input);
     if (names_decode(&ctx, scope, "names", enveloped(&buffer, ENVELOPE_NAMES, input), &ids,
                      &required_count) == OK)

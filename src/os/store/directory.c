@@ -15,15 +15,17 @@
 #include <stdio.h>
 
 /* Held during a conditional write. */
-#define TURN_NAME      "turn"
-#define TURN_POLL_NS   INT64_C(1000000)
-#define TURN_WAIT_NS   INT64_C(10000000000)
-#define DEPTH_MAX      16
+#define TURN_NAME        "turn"
+#define TURN_POLL_NS     INT64_C(1000000)
+#define TURN_WAIT_NS     INT64_C(10000000000)
+#define DEPTH_MAX        16
 /* Freeing space in a database's store takes conditional writes. Other writes leave room for them,
    and this file is given up if another program has filled the disk. */
-#define RESERVE_NAME   "reserve"
-#define RESERVE_BYTES  ((uint64_t)256 << 10)
-#define HEADROOM_BYTES (16 * RESERVE_BYTES)
+#define RESERVE_NAME     "reserve"
+#define RESERVE_BYTES    ((uint64_t)1 << 20)
+#define HEADROOM_BYTES   (4 * RESERVE_BYTES)
+#define FIRST_READ_BYTES ((size_t)256 << 10)
+#define LATER_READ_BYTES ((size_t)32 << 10)
 
 typedef struct DirectoryStore {
     Store store; /* first */
@@ -57,18 +59,20 @@ static Status sync_parent(Ctx *ctx, char *path)
 static Status make_parents(Ctx *ctx, char *path)
 {
     Status st = OK;
+    char *slash = strrchr(path, '/');
     bool exists = false;
 
-    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        TRY(files_exists(ctx, files_os(), path, &exists));
-        if (!exists) {
-            TRY(files_make_dir(ctx, files_os(), path));
-            TRY(sync_parent(ctx, path));
-        }
-        *slash = '/';
-    }
+    if (!slash || slash == path)
+        return OK;
+    *slash = '\0';
+    TRY(files_exists(ctx, files_os(), path, &exists));
+    if (exists)
+        goto done;
+    TRY(make_parents(ctx, path));
+    TRY(files_make_dir(ctx, files_os(), path));
+    TRY(sync_parent(ctx, path));
 done:
+    *slash = '/';
     return st;
 }
 
@@ -84,25 +88,41 @@ static Status check_present(Ctx *ctx, const Store *store)
     return st;
 }
 
-static Status get(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
-                  StrBuf *out)
+static Status open_object(Ctx *ctx, Store *store, const char *name, unsigned flags, File **out)
 {
-    File *file = NULL;
-    uint64_t size = 0;
-    Status st =
-        file_open(ctx, files_os(), path_of((DirectoryStore *)store, name), FILE_READ, &file);
+    Status st = file_open(ctx, files_os(), path_of((DirectoryStore *)store, name), flags, out);
 
-    if (st == E_UNDEFINED_FILE) {
-        error_clear(ctx);
-        st = check_present(ctx, store);
-        return st != OK ? st : store_fail_missing(ctx, store, name);
-    }
-    TRY(st);
+    if (st != E_UNDEFINED_FILE)
+        return st;
+    error_clear(ctx);
+    st = check_present(ctx, store);
+    return st != OK ? st : store_fail_missing(ctx, store, name);
+}
+
+/* Appends at most `bytes` of the file. */
+static Status read_range(Ctx *ctx, File *file, uint64_t offset, size_t bytes, StrBuf *out)
+{
+    Status st = OK;
+    uint64_t size = 0;
+
     TRY(file_size(ctx, file, &size));
     bytes = MIN(bytes, size - MIN(size, offset));
     TRY(file_read(ctx, file, strbuf_reserve(out, bytes + 1), bytes, offset));
     out->len += bytes;
-    store_count(store, 0, bytes);
+done:
+    return st;
+}
+
+static Status get(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
+                  StrBuf *out)
+{
+    Status st = OK;
+    File *file = NULL;
+    size_t start = out->len;
+
+    TRY(open_object(ctx, store, name, FILE_READ, &file));
+    TRY(read_range(ctx, file, offset, bytes, out));
+    store_count(store, 0, out->len - start);
 done:
     file_close(file);
     return st;
@@ -212,12 +232,31 @@ static StoreTag tag_of(Str bytes)
     return tag;
 }
 
+/* A read is not atomic, so it can miss one patch and see the next. A second read then differs. */
 static Status get_tagged(Ctx *ctx, Store *store, const char *name, StrBuf *out, StoreTag *tag)
 {
-    size_t start = out->len;
-    Status st = get(ctx, store, name, 0, STORE_SMALL_BYTES_MAX, out);
+    Status st = OK;
+    File *file = NULL;
+    StrBuf first = {0}, second = {0};
 
-    *tag = st == OK ? tag_of(str_make(out->ptr + start, out->len - start)) : (StoreTag){0};
+    *tag = (StoreTag){0};
+    TRY(open_object(ctx, store, name, FILE_READ, &file));
+    for (;;) {
+        TRY(read_range(ctx, file, 0, STORE_SMALL_BYTES_MAX, &first));
+        TRY(read_range(ctx, file, 0, STORE_SMALL_BYTES_MAX, &second));
+        if (str_equal(strbuf_str(&first), strbuf_str(&second)))
+            break;
+        TRY(ctx_check_cancel(ctx));
+        strbuf_clear(&first);
+        strbuf_clear(&second);
+    }
+    strbuf_append_str(out, strbuf_str(&first));
+    *tag = tag_of(strbuf_str(&first));
+    store_count(store, 0, first.len);
+done:
+    strbuf_free(&first);
+    strbuf_free(&second);
+    file_close(file);
     if (st != E_UNDEFINED_FILE)
         return st;
     error_clear(ctx);
@@ -298,6 +337,53 @@ done:
     return st;
 }
 
+/* It does not ask for the size. After a stat, Linux gives the next write an exact time, and that
+   write's sync may then have to write the inode too. */
+static Status read_until_end(Ctx *ctx, File *file, StrBuf *out)
+{
+    Status st = OK;
+
+    for (size_t got = 1; got > 0 && out->len < STORE_SMALL_BYTES_MAX; out->len += got) {
+        size_t room = out->len ? LATER_READ_BYTES : FIRST_READ_BYTES;
+
+        TRY(file_read_some(ctx, file, strbuf_reserve(out, room), room, out->len, &got));
+    }
+done:
+    return st;
+}
+
+/* The file keeps its size and its blocks, so the sync need not wait for the file system's journal.
+ */
+static Status patch_if(Ctx *ctx, Store *store, const char *name, StorePatch patch, StoreTag *tag,
+                       bool *is_written)
+{
+    Status st = OK;
+    File *turn = NULL, *file = NULL;
+    StrBuf contents = {0};
+
+    *is_written = false;
+    TRY(await_turn(ctx, (DirectoryStore *)store, &turn));
+    TRY(open_object(ctx, store, name, FILE_WRITE, &file));
+    TRY(read_until_end(ctx, file, &contents));
+    if (strcmp(tag_of(strbuf_str(&contents)).text, tag->text) != 0)
+        goto done;
+    ASSERT(patch.offset + patch.bytes.len <= contents.len);
+    TRY(file_write(ctx, file, patch.bytes.ptr, patch.bytes.len, patch.offset));
+    TRY(file_sync_data(ctx, file));
+    memcpy(contents.ptr + patch.offset, patch.bytes.ptr, patch.bytes.len);
+    *tag = tag_of(strbuf_str(&contents));
+    store_count(store, patch.bytes.len, 0);
+    *is_written = true;
+done:
+    strbuf_free(&contents);
+    file_close(file);
+    file_close(turn);
+    if (st != E_UNDEFINED_FILE)
+        return st;
+    error_clear(ctx);
+    return OK;
+}
+
 typedef struct TreeWalk {
     Scope *scope;
     Store *store;
@@ -360,8 +446,8 @@ static void release(void *arg)
 
 Store *directory_store_new(Scope *scope)
 {
-    static const StoreOps ops = {get,  put,        discard, list,      erase,
-                                 lock, get_tagged, put_if,  list_tree, sweep_versions};
+    static const StoreOps ops = {get,        put,    discard,   list,           erase,   lock,
+                                 get_tagged, put_if, list_tree, sweep_versions, patch_if};
     DirectoryStore *dir = scope_new(scope, DirectoryStore);
 
     dir->store.ops = &ops;

@@ -579,7 +579,8 @@ static Status check_credentials(Ctx *ctx, S3Store *s3)
 Status s3_store_open(Ctx *ctx, Scope *scope, const char *path, Store **out)
 {
     static const StoreOps ops = {get,  put,        discard, list,      erase,
-                                 lock, get_tagged, put_if,  list_tree, s3_sweep_versions};
+                                 lock, get_tagged, put_if,  list_tree, s3_sweep_versions,
+                                 NULL};
     Status st = OK;
     S3Store *s3 = scope_new(scope, S3Store);
     const char *region = aws_region(scope), *endpoint = aws_configured_endpoint(scope, "s3");

@@ -35,6 +35,11 @@ typedef struct StoreVersions {
     bool is_unknown;        /* the store does not allow listing them */
 } StoreVersions;
 
+typedef struct StorePatch {
+    size_t offset;
+    Str bytes;
+} StorePatch;
+
 typedef struct StoreOps {
     /* Appends up to `bytes` from `offset`; fewer at the object's end. E_UNDEFINED_FILE: none. */
     Status (*get)(Ctx *ctx, Store *store, const char *name, uint64_t offset, size_t bytes,
@@ -63,6 +68,11 @@ typedef struct StoreOps {
        with a slash, as far as the store allows. Adds those that remain to *out. */
     Status (*sweep_versions)(Ctx *ctx, Store *store, const char *prefix, bool deletes,
                              StoreVersions *out);
+    /* As put_if, but overwrites a part of an existing object, which has never been patched there.
+       get_tagged may return a part of the latest patch, and a crash may leave anything in its
+       place. NULL: the store cannot do that. */
+    Status (*patch_if)(Ctx *ctx, Store *store, const char *name, StorePatch patch, StoreTag *tag,
+                       bool *is_written);
 } StoreOps;
 
 /* Of the requests that were answered. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads log records through a window of one segment. The window never extends past the durable
-// position, so its bytes cannot change. See reader.h.
+// Reads log records through a window of one segment. The window never extends past the published
+// records, so its bytes cannot change. See reader.h.
 #include "storage/wal/reader.h"
 
 #include "base/memory.h"
@@ -14,6 +14,7 @@ struct WalReader {
     Files *files;
     const KeySet *keys;
     const char *dir;
+    Wal *live;  /* may be NULL */
     File *file; /* of segment `number`; NULL: none is open */
     uint32_t number;
     LogPosition segment_end; /* 0: not known yet */
@@ -29,6 +30,11 @@ WalReader *wal_reader_new(Files *files, const KeySet *keys, const char *dir)
 
     *reader = (WalReader){.files = files, .keys = keys, .dir = dir};
     return reader;
+}
+
+void wal_reader_follow(WalReader *reader, Wal *wal)
+{
+    reader->live = wal;
 }
 
 static void close_segment(WalReader *reader)
@@ -115,8 +121,9 @@ static Status read_record(Ctx *ctx, WalReader *reader, LogPosition position, Log
         size_t count = MIN(end - position, WINDOW_BYTES);
 
         strbuf_clear(&reader->window);
-        TRY(file_read(ctx, reader->file, strbuf_reserve(&reader->window, count), count,
-                      log_offset(position)));
+        char *window = strbuf_reserve(&reader->window, count);
+        if (!reader->live || !wal_copy_recent(reader->live, position, count, window))
+            TRY(file_read(ctx, reader->file, window, count, log_offset(position)));
         reader->window.len = count;
         reader->window_at = position;
         at = find_in_window(reader, position, &header);
@@ -128,6 +135,20 @@ done:
     if (st == E_DATA_CORRUPTED)
         incident_note(INCIDENT_DAMAGED_FILE, reader->file->path, ctx->error.message);
     return st;
+}
+
+bool wal_read_ahead(WalReader *reader, LogPosition position, LogPosition *end, Timestamp *ts)
+{
+    if (reader->number != log_segment(position) || atomic_load(&reader->live->failed))
+        return false;
+    strbuf_clear(&reader->window);
+    reader->window_at = position;
+    if (!wal_copy_published(reader->live, position, &reader->window, ts))
+        return false;
+    *end = position + reader->window.len;
+    wal_flush_ask(reader->live);
+    wal_await_installed(reader->live, *ts);
+    return true;
 }
 
 Status wal_read(Ctx *ctx, WalReader *reader, LogPosition position, LogPosition end, WalRecord *out,

@@ -270,6 +270,43 @@ static void ring_get(const Wal *wal, uint64_t at, void *out, size_t count)
         memcpy((char *)out + first, wal->buffer, count - first);
 }
 
+/* Commits wait for the mutex meanwhile, so the copy must be short. */
+static bool copy_recent_locked(Wal *wal, LogPosition position, size_t count, void *out)
+{
+    uint64_t distance = wal->next_position - position;
+    bool is_in_ring = count <= WAL_PAYLOAD_MAX &&
+                      log_segment(position) == log_segment(wal->next_position) &&
+                      distance <= MIN(wal->next_at, (uint64_t)wal->buffer_bytes);
+
+    if (is_in_ring)
+        ring_get(wal, wal->next_at - distance, out, count);
+    return is_in_ring;
+}
+
+bool wal_copy_recent(Wal *wal, LogPosition position, size_t count, void *out)
+{
+    mutex_lock(&wal->reserve_mutex);
+    bool is_copied = copy_recent_locked(wal, position, count, out);
+    mutex_unlock(&wal->reserve_mutex);
+    return is_copied;
+}
+
+bool wal_copy_published(Wal *wal, LogPosition position, StrBuf *out, Timestamp *ts)
+{
+    mutex_lock(&wal->reserve_mutex);
+    uint64_t head = atomic_load(&wal->head);
+    const WalSlot *slot = &wal->slots[(head - 1) % WAL_SLOTS];
+    bool is_slot_current = head > 0 && wal->next_sequence - head < WAL_SLOTS;
+    uint64_t count = slot->end_position - position;
+    bool is_copied = is_slot_current && count <= WAL_PAYLOAD_MAX &&
+                     copy_recent_locked(wal, position, count, strbuf_reserve(out, count + 1));
+    *ts = slot->commit_ts;
+    mutex_unlock(&wal->reserve_mutex);
+    if (is_copied)
+        out->len += count;
+    return is_copied;
+}
+
 /* Where `count` bytes of the ring lie. */
 static void ring_pieces(const Wal *wal, uint64_t at, size_t count, CipherPiece out[2])
 {

@@ -144,6 +144,13 @@ struct Wal {
     Thread preparer;
 };
 
+/* --- wal.c --------------------------------------------------------------------------------- */
+/* Copies durable bytes of one segment from the ring. False: they must be read from the file. */
+bool wal_copy_recent(Wal *wal, LogPosition position, size_t count, void *out);
+/* Appends all published records from `position` on, if they are few and in the ring. *ts is the
+   newest commit before their end. */
+bool wal_copy_published(Wal *wal, LogPosition position, StrBuf *out, Timestamp *ts);
+
 /* --- segment.c ----------------------------------------------------------------------------- */
 char *wal_segment_path(const Wal *wal, uint32_t number);
 /* A new file of that size, written through and synced, its name not yet durable. */
