@@ -50,10 +50,4 @@ Status dictionary_unpacker_new(Ctx *ctx, Scope *scope, Str dictionary,
                                const DictionaryUnpacker **out);
 Status dictionary_unpack(Ctx *ctx, Scope *scope, const DictionaryUnpacker *self, Str in, Str *out);
 
-/* Decompresses a gzip file in pieces. It lives as long as `scope`. */
-typedef struct GzipStream GzipStream;
-GzipStream *gzip_stream_new(Scope *scope);
-/* Consumes from *in and appends at most `bytes`. Empty input means the end of the file. */
-Status gzip_stream_read(Ctx *ctx, GzipStream *self, Str *in, uint32_t bytes, StrBuf *out);
-
 #endif

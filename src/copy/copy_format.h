@@ -11,7 +11,7 @@
 #include "types/encoding.h"
 #include "types/io.h"
 
-typedef enum CopyFormat { COPY_TEXT, COPY_CSV, COPY_BINARY, COPY_PARQUET } CopyFormat;
+typedef enum CopyFormat { COPY_TEXT, COPY_CSV, COPY_BINARY, COPY_PARQUET, COPY_JSON } CopyFormat;
 typedef enum CopyHeader { COPY_HEADER_NONE, COPY_HEADER_SKIP, COPY_HEADER_MATCH } CopyHeader;
 
 typedef enum CopyLog { COPY_LOG_COUNT, COPY_LOG_SILENT, COPY_LOG_ROWS } CopyLog;

@@ -46,6 +46,8 @@ static Status read_format(Ctx *ctx, Scope *scope, const AstOption *option, CopyO
         out->format = COPY_PARQUET;
     else if (str_is(name, "binary"))
         out->format = COPY_BINARY;
+    else if (str_is(name, "json"))
+        out->format = COPY_JSON;
     else
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "COPY format \"%.*s\" not recognized", (int)name.len,
              name.ptr);
@@ -108,11 +110,13 @@ done:
 }
 
 /* Options of one kind of format given with the other. */
-static Status check_format(Ctx *ctx, const AstList *options, bool parquet)
+static Status check_format(Ctx *ctx, const AstList *options, CopyFormat format)
 {
     for (uint32_t i = 0; i < options->count; i++) {
         Str name = ((const AstOption *)options->items[i])->name;
-        if (!str_is(name, "format") && is_parquet_option(name) != parquet)
+        bool fits = format == COPY_JSON ? str_is(name, "encoding")
+                                        : is_parquet_option(name) == (format == COPY_PARQUET);
+        if (!str_is(name, "format") && !fits)
             return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
                                "COPY option \"%.*s\" is not available with this format",
                                (int)name.len, name.ptr);
@@ -295,8 +299,12 @@ Status copy_options(Ctx *ctx, Scope *scope, const AstList *options, bool is_from
             FAIL(ctx, E_SYNTAX, "conflicting or redundant options");
         TRY(read_option(ctx, scope, option, is_from, out));
     }
-    TRY(check_format(ctx, options, out->format == COPY_PARQUET));
-    if (out->format == COPY_PARQUET)
+    TRY(check_format(ctx, options, out->format));
+    if (out->format == COPY_JSON && is_from) {
+        st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "COPY FROM does not read JSON");
+        error_hint(ctx, "Use INSERT with a query on read_json().");
+    }
+    if (out->format == COPY_PARQUET || out->format == COPY_JSON)
         goto done;
     bool csv = out->format == COPY_CSV;
     if (out->format == COPY_BINARY && (out->delimiter || out->null.ptr))

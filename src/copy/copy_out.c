@@ -5,19 +5,27 @@
 #include "copy/copy_out.h"
 
 #include "copy/copy_target.h"
+#include "func/json_out.h"
 
 #define OUT_PIECE_BYTES ((size_t)64 << 10)
 
-static Status flush_out(CopyOut *out, Ctx *ctx)
+static Status flush_out(CopyOut *out, Ctx *ctx, bool is_last)
 {
     Status st = OK;
+    Str bytes = strbuf_str(&out->buffer);
+    StrBuf compressed = {0};
 
-    if (out->file) {
-        TRY(file_write(ctx, out->file, out->buffer.ptr, out->buffer.len, out->offset));
-        out->offset += out->buffer.len;
+    if (out->compressor) {
+        TRY(compressor_write(ctx, out->compressor, bytes, is_last, &compressed));
+        bytes = strbuf_str(&compressed);
+    }
+    if (out->file && bytes.len) {
+        TRY(file_write(ctx, out->file, bytes.ptr, bytes.len, out->offset));
+        out->offset += bytes.len;
     }
     strbuf_clear(&out->buffer);
 done:
+    strbuf_free(&compressed);
     return st;
 }
 
@@ -34,6 +42,41 @@ done:
     return st;
 }
 
+/* An object on one line. A value of type json may have line breaks, but only between its tokens. */
+static void write_json_row(CopyOut *out, const Batch *batch, uint32_t row)
+{
+    StrBuf *line = &out->buffer;
+    size_t start = line->len;
+
+    strbuf_append_c(line, "{");
+    for (uint32_t i = 0; i < out->columns_count; i++) {
+        Datum value = datum_from_vector(&batch->columns[i], row);
+
+        strbuf_append_str(line, out->json_keys[i]);
+        json_append_datum(line, out->io, &value);
+    }
+    for (size_t at = start; at < line->len; at++) {
+        if (line->ptr[at] == '\n' || line->ptr[at] == '\r')
+            line->ptr[at] = ' ';
+    }
+    strbuf_append_c(line, "}\n");
+}
+
+static void make_json_keys(CopyOut *out, Scope *scope)
+{
+    out->json_keys = scope_new_array(scope, Str, out->columns_count + 1);
+    for (uint32_t i = 0; i < out->columns_count; i++) {
+        Datum name = datum_string(OID_TEXT, str_from(out->plan->result_columns[i].name));
+        StrBuf key = {0};
+
+        strbuf_append_c(&key, i ? "," : "");
+        json_append_datum(&key, out->io, &name);
+        strbuf_append_c(&key, ":");
+        out->json_keys[i] = str_copy(scope, strbuf_str(&key));
+        strbuf_free(&key);
+    }
+}
+
 Status copy_out_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
     Status st = OK;
@@ -46,16 +89,19 @@ Status copy_out_batch(void *arg, Ctx *ctx, const Batch *batch)
     }
     if (out->options.format == COPY_BINARY)
         TRY(copy_check_row_ids(ctx, out->plan, batch));
-    if (batch->rows_count)
+    if (batch->rows_count && !out->json_keys)
         copy_prepare_writer(&out->writer, batch);
     for (uint32_t row = 0; row < batch->rows_count; row++) {
         size_t start = out->buffer.len;
-        copy_write_row(&out->buffer, &out->writer, batch, row);
+        if (out->json_keys)
+            write_json_row(out, batch, row);
+        else
+            copy_write_row(&out->buffer, &out->writer, batch, row);
         TRY(copy_encode(ctx, &out->buffer, start, &out->options, batch));
         out->rows++;
         TRY(send_out(out, ctx));
         if (out->buffer.len >= OUT_PIECE_BYTES)
-            TRY(flush_out(out, ctx));
+            TRY(flush_out(out, ctx, false));
     }
 done:
     return st;
@@ -83,6 +129,10 @@ Status copy_out_begin(Ctx *ctx, Scope *scope, CopyOut *out)
     out->writer = (CopyRowWriter){&out->options, out->io, columns, out->columns_count};
     if (out->options.format == COPY_PARQUET)
         TRY(copy_parquet_writer(ctx, scope, out->file, &out->options, plan, &out->parquet));
+    else if (out->file)
+        out->compressor = compressor_new(scope, out->path);
+    if (out->options.format == COPY_JSON)
+        make_json_keys(out, scope);
     if (out->options.format == COPY_BINARY)
         copy_write_binary_start(&out->buffer); /* goes with the first row, as clients expect */
     if (out->options.header != COPY_HEADER_NONE) {
@@ -103,7 +153,7 @@ Status copy_out_end(Ctx *ctx, CopyOut *out)
     if (out->options.format == COPY_BINARY)
         copy_write_binary_end(&out->buffer);
     TRY(send_out(out, ctx));
-    TRY(flush_out(out, ctx));
+    TRY(flush_out(out, ctx, true));
 done:
     return st;
 }

@@ -5,6 +5,7 @@
 #ifndef DBASPOT_COPY_COPY_OUT_H
 #define DBASPOT_COPY_COPY_OUT_H
 
+#include "base/compress_stream.h"
 #include "copy/copy_parquet.h"
 #include "os/file.h"
 
@@ -18,6 +19,9 @@ typedef struct CopyOut {
     uint32_t columns_count;
     StrBuf buffer;
     File *file;             /* NULL: to the client */
+    Str path;               /* of that file */
+    Compressor *compressor; /* NULL: the path asks for none */
+    Str *json_keys;         /* by column: what precedes its value */
     ParquetWriter *parquet; /* NULL: text */
     uint64_t offset;
     uint64_t rows;

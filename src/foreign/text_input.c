@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads blocks, decompresses gzip, and converts them. Without a byte order mark or an option, the
+// Reads blocks, decompresses them, and converts them. Without a byte order mark or an option, the
 // text must be UTF-8.
 #include "foreign/text_input.h"
 
@@ -36,14 +36,14 @@ static Status read_raw(Ctx *ctx, TextInput *self)
             strbuf_clear(&self->block);
             TRY(file_read_some(ctx, self->file, strbuf_reserve(&self->block, wanted + 1), wanted,
                                self->offset, &self->block.len));
-            if (self->offset == 0 && starts_with(&self->block, "\x1f\x8b"))
-                self->gzip = gzip_stream_new(self->scope);
+            if (self->offset == 0)
+                self->decompressor = decompressor_new(self->scope, strbuf_str(&self->block));
             self->offset += self->block.len;
             self->packed = strbuf_str(&self->block);
         }
         size_t had = self->raw.len;
-        if (self->gzip) {
-            TRY(gzip_stream_read(ctx, self->gzip, &self->packed, BLOCK_BYTES, &self->raw));
+        if (self->decompressor) {
+            TRY(decompressor_read(ctx, self->decompressor, &self->packed, BLOCK_BYTES, &self->raw));
         } else {
             strbuf_append_str(&self->raw, self->packed);
             self->packed.len = 0;

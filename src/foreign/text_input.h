@@ -5,7 +5,7 @@
 #ifndef DBASPOT_FOREIGN_TEXT_INPUT_H
 #define DBASPOT_FOREIGN_TEXT_INPUT_H
 
-#include "base/compress.h"
+#include "base/compress_stream.h"
 #include "foreign/foreign.h"
 #include "os/file.h"
 #include "types/encoding.h"
@@ -20,8 +20,8 @@ typedef struct TextInput {
     Scope *scope;
     File *file;
     uint64_t file_bytes, offset, decoded_bytes;
-    GzipStream *gzip;
-    Str packed; /* the unread part of `block` */
+    Decompressor *decompressor; /* NULL: the file is plain */
+    Str packed;                 /* the unread part of `block` */
     const Encoding *encoding;
     uint64_t lines_to_error; /* from the start of `rest` to a character that was refused */
     StrBuf block, raw, text;

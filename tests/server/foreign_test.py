@@ -6,6 +6,7 @@
 """
 
 import gzip
+import json
 import os
 import random
 import sys
@@ -306,6 +307,52 @@ def test_records_and_characters_span_blocks(server):
         for content in [text, text.encode("utf-16"), gzip.compress(text.encode())]:
             gives(c, f"SELECT sum(n), length(s) FROM read_csv({write(server, content)}) GROUP BY s",
                   [str(sum(range(7000))), "103"])
+
+
+# "n\n1\n2\n", from the zstd program. The second frame is empty.
+ZSTD_FRAMES = bytes.fromhex("28b52ffd04583100006e0a310a320a3100998e28b52ffd240001000099e9d851")
+
+
+def test_copy_compresses_by_the_suffix(server):
+    summary = "SELECT count(*), sum(n), md5(string_agg(s, '' ORDER BY n)) FROM {}"
+    with Client(server) as c:
+        c.rows("CREATE TABLE packed AS SELECT n, repeat(md5(n::text) || E',\"\\n', 3) AS s FROM generate_series(1, 30000) n;"
+               "CREATE TABLE unpacked (LIKE packed)")
+        expected = c.rows(summary.format("packed"))
+        for form in ("csv", "text", "binary"):
+            paths = {suffix: Path(server.directory, f"packed.{form}{suffix}") for suffix in ("", ".gz", ".ZST")}
+            for path in paths.values():
+                c.rows(f"COPY (TABLE packed ORDER BY n) TO '{path}' (FORMAT {form}); TRUNCATE unpacked;"
+                       f"COPY unpacked FROM '{path}' (FORMAT {form})")
+                gives(c, summary.format("unpacked"), *expected)
+            expect(gzip.decompress(paths[".gz"].read_bytes()) == paths[""].read_bytes(), f"{form} differs")
+            expect(paths[".ZST"].stat().st_size < paths[""].stat().st_size / 2, f"{form} is not compressed")
+            for suffix in (".gz", ".ZST"):
+                whole = paths[suffix].read_bytes()
+                for content in (whole[:-2], whole[:len(whole) // 2], whole[:-6] + bytes([whole[-6] ^ 1]) + whole[-5:]):
+                    fails(c, f"COPY unpacked FROM {write(server, content)} (FORMAT {form})", "XX001")
+        for suffix in ("", ".gz", ".zst"):
+            path = Path(server.directory, f"packed.json{suffix}")
+            c.rows(f"COPY packed TO '{path}' (FORMAT json)")
+            gives(c, summary.format(f"read_json('{path}')"), *expected)
+            c.rows(f"COPY (TABLE packed LIMIT 0) TO '{path}'; COPY unpacked FROM '{path}'")
+        gives(c, summary.format("unpacked"), *expected)
+        gives(c, f"SELECT sum(n) FROM read_csv({write(server, ZSTD_FRAMES)})", ["3"])
+        fails(c, f"SELECT * FROM read_csv({write(server, ZSTD_FRAMES[:-3])})", "truncated")
+
+
+def test_copy_writes_json_lines(server):
+    path = Path(server.directory, "lines")
+    with Client(server) as c:
+        c.rows("CREATE TYPE shade AS ENUM ('dark')")
+        c.rows("""COPY (SELECT 1.50::numeric(5, 2) AS "a""b", E'x\\n\\\\' AS s, NULL::int AS z, ARRAY[true] AS l, 'dark'::shade AS e,
+                        timestamp '2025-01-02 03:04' AS t, E'{"k":\\n1}'::json AS j, (1, 'é') AS r)"""
+               f" TO '{path}' (FORMAT json, ENCODING 'LATIN1')")
+        line, = path.read_text("latin1").splitlines()
+        expect(json.loads(line) == {'a"b': 1.5, "s": "x\n\\", "z": None, "l": [True], "e": "dark", "t": "2025-01-02T03:04:00",
+                                    "j": {"k": 1}, "r": {"f1": 1, "f2": "é"}}, line)
+        fails(c, f"COPY (SELECT 1) TO '{path}' (FORMAT json, HEADER)", "not available with this format")
+        fails(c, f"CREATE TABLE lines (a int); COPY lines FROM '{path}' (FORMAT json)", "read_json")
 
 
 def test_json_objects_are_rows(server):

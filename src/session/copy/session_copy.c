@@ -4,6 +4,7 @@
 // This is the statement, with its plans and waits; the layer copy/ moves the rows. One thread.
 #include "catalog/acl.h"
 #include "commands/introspect/system_name.h"
+#include "copy/copy_file.h"
 #include "copy/copy_in.h"
 #include "copy/copy_out.h"
 #include "copy/copy_target.h"
@@ -15,8 +16,6 @@
 #include "sql/ident.h"
 
 #include <stdio.h>
-
-#define FILE_PIECE_BYTES ((size_t)1 << 20)
 
 static Status find_table(Session *session, const AstCopy *ast, const Table **out)
 {
@@ -165,23 +164,19 @@ done:
 static Status read_file(Session *session, CopyIn *copy, Str filename)
 {
     Status st = OK;
-    File *file = NULL;
-    uint64_t offset = 0;
-    size_t got = 1;
-    char *piece = scope_alloc(copy->scope, FILE_PIECE_BYTES);
+    Scope *scope = scope_open(copy->scope, "copy file");
+    CopyFile *file;
+    Str piece;
 
-    TRY(file_open(&session->ctx, files_os(), str_to_c(copy->scope, filename),
-                  FILE_READ | FILE_EXTERNAL, &file));
-    while (got) {
-        TRY(file_read_some(&session->ctx, file, piece, FILE_PIECE_BYTES, offset, &got));
-        offset += got;
-        if (got)
-            copy_parser_feed(copy->parser, (Str){piece, got});
-        TRY(insert_rows(session, copy, got == 0));
-    }
+    TRY(copy_file_open(&session->ctx, scope, filename, &file));
+    do {
+        TRY(copy_file_read(&session->ctx, file, &piece));
+        if (piece.len)
+            copy_parser_feed(copy->parser, piece);
+        TRY(insert_rows(session, copy, piece.len == 0));
+    } while (piece.len);
 done:
-    if (file)
-        file_close(file);
+    scope_close(scope);
     return st;
 }
 
@@ -417,7 +412,7 @@ static Status open_target(Session *session, const AstCopy *ast, CopyOut *out)
         if (sink->copy_out == NULL || sink->copy_row == NULL)
             FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY TO STDOUT is not possible here");
         TRY(sink->copy_out(sink->arg, &session->ctx, out->options.format == COPY_BINARY,
-                           out->columns_count));
+                           out->options.format == COPY_JSON ? 1 : out->columns_count));
         goto done;
     }
     path = str_to_c(session->request.scope, ast->filename);
@@ -530,6 +525,7 @@ static RunAnswer copy_to(Session *session, Run *run, const AstCopy *ast)
     static const LifecycleOps ops = {plan_output, execute_output, deliver_output, rewind_output};
     Status st = OK;
     CopyTo copy = {.out = {.io = &session->io,
+                           .path = ast->filename,
                            .send = session->options.sink.copy_row,
                            .send_arg = session->options.sink.arg}};
     CopyOut *out = &copy.out;
