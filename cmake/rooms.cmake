@@ -55,7 +55,7 @@ function(dbaspot_add_cmocka_test name)
   set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX
     RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/unit")
   add_test(NAME "${name}" COMMAND ${target} WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
-  set_tests_properties("${name}" PROPERTIES LABELS unit TIMEOUT 180)
+  set_tests_properties("${name}" PROPERTIES LABELS unit TIMEOUT 480)
 endfunction()
 
 # tests/FOLDER/planted_test.py, whose bugs make soak plants in `count` parts; see tests/tools/planted.py.

@@ -141,6 +141,11 @@ void scope_reset(Scope *scope)
     }
 }
 
+void scope_use_largest_blocks(Scope *scope)
+{
+    scope->next_block_bytes = BLOCK_BYTES_MAX;
+}
+
 void scope_set_pool(Scope *scope, MemoryPool *pool)
 {
     scope->pool = pool;
@@ -383,14 +388,18 @@ char *scope_printf(Scope *scope, const char *format, ...)
 {
     va_list args;
     va_list again;
+    char buffer[256]; /* a text that fits is formatted only once */
 
     va_start(args, format);
     va_copy(again, args);
-    int length = vsnprintf(NULL, 0, format, again);
+    int length = vsnprintf(buffer, sizeof buffer, format, again);
     va_end(again);
     ASSERT(length >= 0);
     char *text = scope_alloc(scope, (size_t)length + 1);
-    vsnprintf(text, (size_t)length + 1, format, args);
+    if ((size_t)length < sizeof buffer)
+        memcpy(text, buffer, (size_t)length);
+    else
+        vsnprintf(text, (size_t)length + 1, format, args);
     va_end(args);
     return text;
 }

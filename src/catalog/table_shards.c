@@ -7,10 +7,12 @@
 #include "base/settings.h"
 #include "catalog/codec.h"
 #include "catalog/fill_time.h"
+#include "catalog/manager_int.h"
 #include "catalog/property/property.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "txn/remote.h"
+#include "txn/remote_monitor.h"
 
 ShardColumns table_shard_columns(const Table *table)
 {
@@ -69,6 +71,11 @@ bool table_reaches_shards(const Catalog *catalog, Oid oid, bool is_written)
     for (uint32_t i = 0; is_written && !reaches && i < table->referrers_count; i++)
         reaches = table_reaches_shards(catalog, table->referrers[i], false);
     return reaches;
+}
+
+Status table_measure_shards(Ctx *ctx, const Catalog *catalog)
+{
+    return txn_manager_measure_shards(ctx, catalog_manager(catalog)->txns);
 }
 
 static ShardPolicy policy_of(const TableLayout *layout)

@@ -35,6 +35,8 @@ bool table_index_is_local(const Table *table, const Index *index);
 void table_shard_spec(const Table *table, const Index *index, ShardSpec *out);
 Status table_place_shards(Ctx *ctx, Txn *txn, const Table *table, const Index *index,
                           RelationId relation);
+/* Makes the sizes of sharded relations current. It waits for the network. */
+Status table_measure_shards(Ctx *ctx, const Catalog *catalog);
 /* Whether an unsharded table can be sharded without new keys for its rows. */
 bool table_keys_suit_shards(const Table *table);
 /* That of its rows, then those of its indexes that have one; returns their number. */

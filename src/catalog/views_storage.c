@@ -3,11 +3,12 @@
 // Where tables' rows lie: dbaspot.tiers has a row for each tier of a table, dbaspot.files one for
 // each of its files of columns, dbaspot.moving one for the table whose rows become columns now,
 // dbaspot.storage one for all that the node stores. Figures are storage's estimates of now,
-// whatever the statement's snapshot.
+// whatever the statement's snapshot. Those of a sharded table come from its sets' leaders.
 #include "catalog/acl.h"
 #include "catalog/manager_int.h"
 #include "catalog/view_int.h"
 #include "storage/spot/spot.h"
+#include "txn/remote_monitor.h"
 #include "types/io.h"
 
 static void write_names(const ViewWalk *walk, const Object *table)
@@ -22,6 +23,29 @@ typedef struct TableRows {
     const ViewWalk *walk;
     const Object *table;
 } TableRows;
+
+typedef struct StorageWalk {
+    ViewWalk view;
+    bool lists_files;
+    U64Map *sharded; /* ShardedStorage by relation; NULL until a sharded table is met */
+} StorageWalk;
+
+/* *out NULL: the table is unsharded, or no set has told about it. */
+static Status find_sharded(StorageWalk *walk, RelationId relation, const ShardedStorage **out)
+{
+    Status st = OK;
+
+    *out = NULL;
+    if (!relation_is_sharded(relation))
+        return OK;
+    if (!walk->sharded)
+        TRY(txn_manager_survey_shards(walk->view.ctx, catalog_manager(walk->view.catalog)->txns,
+                                      writer_scope(walk->view.writer), walk->lists_files,
+                                      &walk->sharded));
+    *out = u64map_get(walk->sharded, relation);
+done:
+    return st;
+}
 
 /* A bound as the primary key's values, "(7,Ada)"; NULL if there is none, or no such key. */
 static void write_bound(RowWriter *w, const Table *table, Str key)
@@ -73,16 +97,22 @@ static void write_file(void *arg, const StorageFile *file)
 
 static bool write_files(void *arg, const Object *object)
 {
-    TableRows rows = {.walk = arg, .table = object};
+    StorageWalk *walk = arg;
+    TableRows rows = {.walk = &walk->view, .table = object};
+    RelationId relation = ((const Table *)object)->relation_id;
+    const ShardedStorage *sharded;
 
-    storage_each_file(catalog_manager(rows.walk->catalog)->storage,
-                      ((const Table *)object)->relation_id, write_file, &rows);
+    if (find_sharded(walk, relation, &sharded) != OK)
+        return false;
+    for (uint32_t i = 0; sharded && i < sharded->files.count; i++)
+        write_file(&rows, &sharded->files.data[i]);
+    storage_each_file(catalog_manager(walk->view.catalog)->storage, relation, write_file, &rows);
     return true;
 }
 
 Status view_dbaspot_files(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    ViewWalk walk = {ctx, writer, catalog};
+    StorageWalk walk = {.view = {ctx, writer, catalog}, .lists_files = true};
 
     catalog_each(catalog, OBJECT_TABLE, write_files, &walk);
     return ctx->error.status;
@@ -114,11 +144,18 @@ static void write_tier(const TableRows *rows, const char *name, const StorageTie
 
 static bool write_tiers(void *arg, const Object *object)
 {
-    TableRows rows = {.walk = arg, .table = object};
+    StorageWalk *walk = arg;
+    TableRows rows = {.walk = &walk->view, .table = object};
+    RelationId relation = ((const Table *)object)->relation_id;
+    const ShardedStorage *sharded;
     StorageTiers tiers;
 
-    storage_relation_tiers(catalog_manager(rows.walk->catalog)->storage,
-                           ((const Table *)object)->relation_id, &tiers);
+    if (find_sharded(walk, relation, &sharded) != OK)
+        return false;
+    if (sharded)
+        tiers = sharded->tiers;
+    else
+        storage_relation_tiers(catalog_manager(walk->view.catalog)->storage, relation, &tiers);
     write_tier(&rows, "memory", &tiers.memory);
     write_tier(&rows, "row store", &tiers.store);
     write_tier(&rows, "files", &tiers.files);
@@ -127,7 +164,7 @@ static bool write_tiers(void *arg, const Object *object)
 
 Status view_dbaspot_tiers(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
-    ViewWalk walk = {ctx, writer, catalog};
+    StorageWalk walk = {.view = {ctx, writer, catalog}};
 
     catalog_each(catalog, OBJECT_TABLE, write_tiers, &walk);
     return ctx->error.status;

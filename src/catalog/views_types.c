@@ -351,7 +351,8 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
         const FuncInfo *f = funcs[i];
         if (name.ptr && func_by_oid(f->oid) != f) /* a plugin's */
             continue;
-        if (!view_wants(writer, f->oid, f->name) || (f->is_newer && !writer_is_18(writer)) ||
+        if (!view_wants(writer, f->oid, f->name) || f->is_extra ||
+            (f->is_newer && !writer_is_18(writer)) ||
             (f->extension && !catalog_extension(catalog, f->extension)) ||
             (f->args_count && !is_listed(catalog, f->args[0])))
             continue;
@@ -373,7 +374,7 @@ Status view_pg_proc(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     }
     const AggInfo *aggs = agg_rows(&count);
     for (uint32_t i = 0; i < count; i++) {
-        if (view_wants(writer, aggs[i].oid, aggs[i].name) &&
+        if (view_wants(writer, aggs[i].oid, aggs[i].name) && !aggs[i].is_extra &&
             (!aggs[i].is_newer || writer_is_18(writer)) && is_listed(catalog, aggs[i].result))
             write_proc(writer, &(ProcRow){.oid = aggs[i].oid,
                                           .name = aggs[i].name,
@@ -435,7 +436,8 @@ Status view_pg_aggregate(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
     const AggInfo *aggs = agg_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        if ((aggs[i].is_newer && !writer_is_18(writer)) || !is_listed(catalog, aggs[i].result))
+        if (aggs[i].is_extra || (aggs[i].is_newer && !writer_is_18(writer)) ||
+            !is_listed(catalog, aggs[i].result))
             continue;
         writer_int(writer, aggs[i].oid);
         writer_c(writer, aggs[i].ordered_set ? "o" : "n");

@@ -122,6 +122,7 @@ Status build_node(Query *query, const Plan *plan, Stage *to)
     case PLAN_FILTER: return build_filter(query, plan, to);
     case PLAN_PROJECT: return build_project(query, plan, to);
     case PLAN_JOIN: return build_join(query, plan, to);
+    case PLAN_ASOF_JOIN: return build_asof_join(query, plan, to);
     case PLAN_AGGREGATE: return build_aggregate(query, plan, to);
     case PLAN_DISTINCT: return build_distinct(query, plan, to);
     case PLAN_SORT: return build_sort(query, plan, to);

@@ -17,6 +17,7 @@
 #include "exec/join/invariant.h"
 #include "exec/limit.h"
 #include "exec/row_store.h"
+#include "sql/plan/fallback.h"
 
 typedef struct Repeats {
     Stage stage;
@@ -73,6 +74,9 @@ static Status attempt(Query *query, void *arg)
     } else if (st == STATUS_TO_POOL && (left < 0 || query->budget == NULL)) {
         error_clear(query->ctx);
         row_store_clear(self->rows);
+        if (query->budget && query->env->rows_sent &&
+            self->plan->children[1]->cost >= CHEAP_COST_MAX)
+            return STATUS_TO_POOL;
     } else {
         return st;
     }

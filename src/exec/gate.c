@@ -8,18 +8,21 @@
 // comes before.
 #include "exec/gate.h"
 
+#include "base/scratch.h"
 #include "exec/node_time.h"
 #include "exec/pool.h"
 #include "exec/row_store.h"
 #include "os/clock.h"
 
 #define MORSELS_AHEAD 2 /* a worker, beyond the one that the caller waits for */
-/* Rows are handed over in pieces of so many bytes. */
-#define PIECE_BYTES   ((size_t)1 << 20)
+/* Rows are handed over in pieces of so many bytes. They fit the block that a reset scope keeps. */
+#define PIECE_BYTES   ((size_t)768 << 10)
 /* So much may be ready for each worker, if work_mem is not less. */
 #define READY_BYTES   ((size_t)16 << 20)
 /* A wait that is longer than this is no part of the work. */
 #define PATIENCE_NS   INT64_C(10000000)
+/* Nobody tells a helper when the tasks of a table's writer end, so it looks this often. */
+#define RECHECK_NS    INT64_C(2000000)
 
 struct Gate {
     Stage stage;
@@ -30,7 +33,8 @@ struct Gate {
 typedef struct Piece {
     struct Piece *next;
     size_t bytes;
-    RowStore rows; /* in a scope of its own, which holds the piece, too */
+    Scope *scope;  /* holds the piece, too */
+    RowStore rows; /* in a child of that */
 } Piece;
 
 typedef struct MorselOutput {
@@ -54,6 +58,7 @@ typedef struct Ordered {
     size_t ready_bytes; /* of all pieces */
     size_t ready_bytes_max;
     MorselOutput *outputs;
+    Piece *spare; /* emptied ones, whose memory causes no more page faults */
 } Ordered;
 
 /* A morsel whose rows are kept. */
@@ -103,8 +108,12 @@ static Status emit_locked(Worker *worker, Ordered *ordered)
         ordered->ready_bytes -= piece->bytes;
         mutex_unlock(&ordered->lock);
         st = push_piece(worker, ordered, piece);
-        scope_close(piece->rows.scope);
+        scope_reset(piece->rows.scope);
+        if (piece->bytes >= PIECE_BYTES)
+            scope_use_largest_blocks(piece->rows.scope);
         mutex_lock(&ordered->lock);
+        piece->next = ordered->spare;
+        ordered->spare = piece;
     } else if (output->done) {
         ordered->emitted++;
     } else {
@@ -144,14 +153,17 @@ static bool is_full_locked(const Ordered *ordered, uint32_t morsel)
 }
 
 /* A helper's wait, in a loop on what it waits for. If it takes long, as when the client does not
-   read, another thread of the pool does its work meanwhile: *away, until come_back_locked. */
+   read, another thread of the pool does its work meanwhile: *away, until come_back_locked. A caller
+   that writes a table has its own tasks for the pool, which get the helper's core at once. */
 static void await_change_locked(Ordered *ordered, bool *away)
 {
+    const Query *query = ordered->pipeline->query;
+
     if (*away) {
         condition_wait(&ordered->changed, &ordered->lock);
-    } else if (!condition_wait_until(&ordered->changed, &ordered->lock,
-                                     clock_mono_ns() + PATIENCE_NS)) {
-        exec_pool_wait_begin(ordered->pipeline->query->env->pool);
+    } else if (query_feeds_writer(query) || !condition_wait_until(&ordered->changed, &ordered->lock,
+                                                                  clock_mono_ns() + PATIENCE_NS)) {
+        exec_pool_wait_begin(query->env->pool);
         *away = true;
     }
 }
@@ -185,13 +197,25 @@ static Status hand_over(Worker *worker, Gathering *gathering)
     return st;
 }
 
-static Piece *piece_new(const Worker *worker, const Batch *like)
+static Piece *take_piece(const Worker *worker, Ordered *ordered, const Batch *like)
 {
-    Scope *scope = scope_open(NULL, "rows in order");
-    Piece *piece = scope_new(scope, Piece);
+    mutex_lock(&ordered->lock);
+    Piece *piece = ordered->spare;
+    if (piece)
+        ordered->spare = piece->next;
+    mutex_unlock(&ordered->lock);
+    if (!piece) {
+        Scope *own = scope_open(NULL, "piece");
+
+        scope_set_pool(own, worker->query->env->memory);
+        piece = scope_new(own, Piece);
+        piece->scope = own;
+        piece->rows.scope = scope_open(own, "rows in order");
+    }
+    Scope *scope = piece->rows.scope;
     SqlType *types = scope_new_array(scope, SqlType, like->columns_count + 1);
 
-    scope_set_pool(scope, worker->query->env->memory);
+    piece->next = NULL;
     for (uint32_t i = 0; i < like->columns_count; i++)
         types[i] = like->columns[i].type;
     row_store_init(&piece->rows, scope, types, like->columns_count);
@@ -206,7 +230,7 @@ static Status gate_push(Worker *worker, Stage *stage, void *state UNUSED, const 
     if (worker->gathered != (const Gate *)stage)
         return stage_push(worker, stage->next, in);
     if (!gathering->filling)
-        gathering->filling = piece_new(worker, in);
+        gathering->filling = take_piece(worker, gathering->ordered, in);
     TRY(row_store_append(worker->ctx, &gathering->filling->rows, in));
     if (scope_data_bytes(gathering->filling->rows.scope) >= PIECE_BYTES)
         TRY(hand_over(worker, gathering));
@@ -226,9 +250,9 @@ Stage *gate_new(Query *query, Stage *next)
     return &gate->stage;
 }
 
-Gate *gate_find(Stage *first)
+Gate *gate_find(const Stage *first)
 {
-    for (Stage *stage = first; stage; stage = stage->next) {
+    for (const Stage *stage = first; stage; stage = stage->next) {
         if (stage->ops == &gate_ops)
             return (Gate *)stage;
     }
@@ -268,6 +292,14 @@ static Status gather_locked(Worker *worker, Ordered *ordered, uint32_t morsel)
     return st;
 }
 
+/* While a table's writer keeps all cores busy, another helper only adds the copying of its rows. */
+static bool writer_needs_core(const Ordered *ordered)
+{
+    const Query *query = ordered->pipeline->query;
+
+    return query_feeds_writer(query) && pool_is_full(query->env->pool);
+}
+
 static Status run_helper(Worker *worker, Ordered *ordered)
 {
     Status st = OK;
@@ -276,6 +308,11 @@ static Status run_helper(Worker *worker, Ordered *ordered)
 
     mutex_lock(&ordered->lock);
     while (st == OK && !pipeline_stops(pipeline) && ordered->taken < ordered->end) {
+        if (away && writer_needs_core(ordered)) {
+            (void)condition_wait_until(&ordered->changed, &ordered->lock,
+                                       clock_mono_ns() + RECHECK_NS);
+            continue;
+        }
         int64_t morsel = ordered->is_paused ? -1 : take_locked(ordered);
         if (morsel < 0) {
             await_change_locked(ordered, &away);
@@ -332,13 +369,11 @@ static Status run_worker(Worker *worker, void *arg)
     return worker->id == 0 ? run_caller(worker, ordered) : run_helper(worker, ordered);
 }
 
-static void drop_output(MorselOutput *output)
+static void free_pieces(Piece *piece)
 {
-    while (output->first) {
-        Piece *piece = output->first;
-
-        output->first = piece->next;
-        scope_close(piece->rows.scope);
+    for (Piece *next; piece; piece = next) {
+        next = piece->next;
+        scope_close(piece->scope);
     }
 }
 
@@ -364,7 +399,8 @@ static Status run_morsels(Pipeline *pipeline, Gate *gate, uint32_t workers, uint
     Status st = query_parallel(query, workers, run_worker, &ordered);
     query->ordered = NULL;
     for (uint32_t i = first; i < end; i++)
-        drop_output(&ordered.outputs[i]);
+        free_pieces(ordered.outputs[i].first);
+    free_pieces(ordered.spare);
     scope_close(ordered.passing);
     condition_free(&ordered.changed);
     mutex_free(&ordered.lock);

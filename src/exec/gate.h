@@ -7,10 +7,16 @@
 
 #include "exec/exec_int.h"
 
+/* Whether the query's rows go to the writer of a table (modify/feed.h). */
+static inline bool query_feeds_writer(const Query *query)
+{
+    return query->written != NULL;
+}
+
 /* A stage to stand before `next`, the first that wants its batches in order. */
 Stage *gate_new(Query *query, Stage *next);
 /* The chain's; NULL: it has none. */
-Gate *gate_find(Stage *first);
+Gate *gate_find(const Stage *first);
 /* All morsels by so many workers, more than one. */
 Status gate_run(Pipeline *pipeline, Gate *gate, uint32_t workers);
 /* Whether a pipeline that pipeline_run_batch has begun is between two morsels, and has come far

@@ -9,6 +9,7 @@
 
 #include "exec/builders.h"
 #include "exec/demand/producer.h"
+#include "exec/project.h"
 #include "types/compare.h"
 
 typedef struct LimitStage {
@@ -243,6 +244,19 @@ uint64_t limit_rows_wanted(const Stage *next)
         return UINT64_MAX;
     uint64_t high = self->limit ? (uint64_t)self->offset + (uint64_t)self->limit : 0;
     return high > self->seen ? high - self->seen : high > 0 && self->plan->limit.with_ties;
+}
+
+uint64_t limit_rows_needed(const Stage *next)
+{
+    uint64_t rows = UINT64_MAX;
+
+    for (; find_limit(next); next = next->next) {
+        if (next->ops == &limit_ops)
+            rows = MIN(rows, limit_rows_wanted(next));
+        else if (!stage_is_filter_or_projection(next) && next != (Stage *)gate_find((Stage *)next))
+            return 1;
+    }
+    return rows;
 }
 
 uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read, uint32_t max)

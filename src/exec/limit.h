@@ -20,6 +20,9 @@ bool limit_is_reached(const Stage *next);
 /* How many more rows that LIMIT takes for certain; UINT64_MAX if there is none. REQUIRES: in the
    query's calling thread. */
 uint64_t limit_rows_wanted(const Stage *next);
+/* How many more rows these stages take before any LIMIT among them can be satisfied. 1 if a stage
+   in front of one may add rows. REQUIRES: in the query's calling thread. */
+uint64_t limit_rows_needed(const Stage *next);
 /* How many rows, at most `max`, to produce next for these stages, after `read` rows. 0 once a LIMIT
    among them is satisfied. */
 uint32_t limit_batch_rows(const Worker *worker, const Stage *next, uint64_t read, uint32_t max);

@@ -365,6 +365,15 @@ void pool_set_waiting(bool waits)
     (waits ? exec_pool_wait_begin : exec_pool_wait_end)(pool_self->pool);
 }
 
+bool pool_is_full(WorkerPool *pool)
+{
+    mutex_lock(&pool->lock);
+    uint32_t tasks = atomic_load_explicit(&pool->busy_count, memory_order_relaxed);
+    bool is_full = tasks + pool->queued_count >= pool->threads_wanted + pool->away_count;
+    mutex_unlock(&pool->lock);
+    return is_full;
+}
+
 void exec_pool_note_short(WorkerPool *pool)
 {
     /* An idle pool costs the event loops no write to a shared cache line. */

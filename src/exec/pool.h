@@ -29,6 +29,8 @@ bool pool_give_way(void);
 bool pool_has_this_thread(void);
 /* exec_pool_wait_begin and exec_pool_wait_end, for such a thread. */
 void pool_set_waiting(bool waits);
+/* Whether the running and queued tasks leave no thread free. Threads that are away do not count. */
+bool pool_is_full(WorkerPool *pool);
 /* Takes the task back if it has not begun, else waits for its end. */
 void pool_task_finish(WorkerPool *pool, PoolTask *task);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a long task gives way: while short statements run beside it, and only then.
+// When a long task gives way: while short statements run beside it, and only then. When a pool
+// counts as full.
 #include "exec/pool.h"
 
 #include "os/clock.h"
@@ -58,11 +59,44 @@ static void other_threads_never_do(void **state)
     assert_false(pool_give_way());
 }
 
+typedef struct Fullness {
+    WorkerPool *pool;
+    bool at_work, while_away;
+} Fullness;
+
+static void look_at_pool(void *arg)
+{
+    Fullness *seen = arg;
+
+    seen->at_work = pool_is_full(seen->pool);
+    exec_pool_wait_begin(seen->pool);
+    seen->while_away = pool_is_full(seen->pool);
+    exec_pool_wait_end(seen->pool);
+}
+
+static void a_waiting_thread_does_not_fill_the_pool(void **state UNUSED)
+{
+    Fullness seen = {0};
+    PoolTask task;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    assert_int_equal(exec_pool_open(&ctx, 1, &seen.pool), OK);
+    assert_false(pool_is_full(seen.pool));
+    pool_task_start(seen.pool, &task, look_at_pool, &seen);
+    event_wait(&task.done);
+    exec_pool_close(seen.pool);
+    ctx_free(&ctx);
+    assert_true(seen.at_work);
+    assert_false(seen.while_away);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_long_task_gives_way_to_short_statements),
         cmocka_unit_test(other_threads_never_do),
+        cmocka_unit_test(a_waiting_thread_does_not_fill_the_pool),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

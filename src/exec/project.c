@@ -2,6 +2,8 @@
 //
 // The streaming operators that keep nothing from batch to batch: filter and project. Their stages
 // run in any worker.
+#include "exec/project.h"
+
 #include "exec/builders.h"
 #include "exec/eval/eval.h"
 #include "exec/gate.h"
@@ -167,6 +169,11 @@ static Status project_push(Worker *worker, Stage *stage, void *state, const Batc
 }
 
 static const StageOps project_ops = {.name = "project", .open = project_open, .push = project_push};
+
+bool stage_is_filter_or_projection(const Stage *stage)
+{
+    return stage->ops == &filter_ops || stage->ops == &project_ops;
+}
 
 Status build_project(Query *query, const Plan *plan, Stage *to)
 {

@@ -11,6 +11,7 @@
 #include "exec/demand/producer.h"
 #include "exec/fast_paths.h"
 #include "exec/fragment/filtered_scan.h"
+#include "exec/gate.h"
 #include "exec/index/key_cursor.h"
 #include "exec/index/nearest.h"
 #include "exec/index/prefetch.h"
@@ -20,6 +21,9 @@
 #include "txn/hidden.h"
 
 #define MORSELS_PER_WORKER 16
+/* Rows that wait for a table's writer should stay in the processor's cache. */
+#define FED_MORSEL_ROWS    65536
+#define FED_MORSELS_MAX    4096
 /* Smaller tables are read by one thread. */
 #define SPLIT_ROWS_MIN     8192
 
@@ -314,6 +318,16 @@ static bool learns_bound(const Stage *to)
     return to->ops->bound && to->ops->deciding(to, NULL, &columns) > 0;
 }
 
+static uint32_t count_morsels(const Query *query, const ScanSource *self)
+{
+    uint32_t usual = query->workers_max * MORSELS_PER_WORKER;
+    double small = self->plan->scan.table->rows_estimate / FED_MORSEL_ROWS;
+
+    if (!query_feeds_writer(query) || small <= usual || !gate_find(self->to))
+        return usual;
+    return (uint32_t)MIN(small, FED_MORSELS_MAX);
+}
+
 Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
 {
     Status st = OK;
@@ -327,7 +341,7 @@ Status scan_prepare_ranges(Query *query, Source *source, uint32_t *morsels)
     if ((query->workers_max > 1 || learns_bound(self->to)) && self->ranges_count == 1 &&
         !source->reads_ahead && !reads_little && (rows < 0 || rows >= SPLIT_ROWS_MIN))
         TRY(table_split(query->ctx, query->scope, query->env->snapshot, &scan->table->relation,
-                        self->ranges[0], query->workers_max * MORSELS_PER_WORKER, &self->ranges,
+                        self->ranges[0], count_morsels(query, self), &self->ranges,
                         &self->ranges_count));
     if (self->to->key_prefix)
         TRY(align_ranges(query, self));
@@ -449,7 +463,8 @@ Status build_scan(Query *query, const Plan *plan, Stage *to)
         else if (scan->terms)
             source = term_scan_new(query, source);
         else if (scan->method == SCAN_FULL &&
-                 (scan->branches.count || (scan->span_indexes && query->join_filters)))
+                 (scan->branches.count ||
+                  ((scan->span_indexes || scan->list_indexes) && query->join_filters)))
             source = index_scan_new(query, self);
     }
     if (relation_is_sharded(scan->table->relation_id))

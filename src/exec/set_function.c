@@ -3,6 +3,7 @@
 // Set-returning functions: in FROM (PLAN_FUNCTION, one run without outer columns) and in a target
 // list (PLAN_PROJECT_SET: all calls of a row step together, the shorter ones padded with NULL).
 #include "exec/set_function.h"
+#include "base/scratch.h"
 #include "exec/builders.h"
 #include "exec/demand/pace.h"
 #include "func/set_state.h"
@@ -45,7 +46,7 @@ Status set_cursor_new(Worker *worker, const Expr *call, const Visible *visible,
     cursor->memory = scope_new_array(scope, void *, columns_count + 1);
     for (uint32_t i = 0; i < columns_count; i++)
         cursor->memory[i] =
-            scope_alloc(scope, (size_t)phys_size[type_phys(types[i])] * BATCH_ROWS_MAX);
+            scope_alloc_scratch(scope, (size_t)phys_size[type_phys(types[i])] * BATCH_ROWS_MAX);
     cursor->values = scope_new_array(scope, Datum, call->args_count + 1);
     cursor->vectors = scope_new_array(scope, const Vector *, call->args_count + 1);
     cursor->args = scope_new_array(scope, Eval *, call->args_count + 1);

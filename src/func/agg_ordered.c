@@ -4,6 +4,7 @@
 // order and keep them as they lie in a vector. Nothing is sorted: percentiles are found by
 // quickselect, the mode by counting in a hash table. The fraction is the first argument of any row.
 // After the declared arguments, the executor passes a boolean: whether the order is descending.
+// median and quantile_cont are ordinary aggregates on the same states, with the value first.
 #include "base/hash.h"
 #include "func/agg.h"
 #include "func/elements.h"
@@ -42,21 +43,31 @@ AGG_BYTES(mode_of_keys, OrderedState)
 
 // --- collecting ---------------------------------------------------------------------------------
 
+static uint32_t value_argument(const AggCall *call)
+{
+    return call->agg->ordered_set ? call->agg->args_count - 1U : 0;
+}
+
 static void set_options(AggCall *call, OrderedState *s, const Vector *const *in, uint32_t row)
 {
+    const AggInfo *info = call->agg;
+
     s->has_options = true;
-    s->descending = vector_at(in[call->agg->args_count], bool, row);
-    if (call->agg->args_count == 1)
+    s->descending = info->ordered_set && vector_at(in[info->args_count], bool, row);
+    s->fraction = 0.5;
+    if (info->args_count == 1)
         return;
-    s->fraction_is_null = vector_is_null(in[0], row);
+    const Vector *fraction = in[info->ordered_set ? 0 : 1];
+
+    s->fraction_is_null = vector_is_null(fraction, row);
     if (s->fraction_is_null)
         return;
-    if (in[0]->phys == PHYS_STRING) {
+    if (fraction->phys == PHYS_STRING) {
         Str *fractions = scope_new(call->scope, Str);
-        *fractions = str_copy(call->scope, strview_str(&vector_at(in[0], StrView, row)));
+        *fractions = str_copy(call->scope, strview_str(&vector_at(fraction, StrView, row)));
         s->fractions = fractions;
     } else {
-        s->fraction = vector_at(in[0], double, row);
+        s->fraction = vector_at(fraction, double, row);
     }
 }
 
@@ -94,7 +105,7 @@ static ALWAYS_INLINE Status add_values(AggCall *call, const Vector *const *in, u
                                        void *const *states, uint32_t mask, size_t width)
 {
     Status st = OK;
-    const Vector v = *in[call->agg->args_count - 1];
+    const Vector v = *in[value_argument(call)];
 
     for (uint32_t row = 0; row < rows; row++) {
         OrderedState *s = states[row & mask];
@@ -116,7 +127,7 @@ done:
 static Status update(AggCall *call, const Vector *const *in, uint32_t rows, void *const *states,
                      uint32_t mask)
 {
-    size_t width = phys_size[in[call->agg->args_count - 1]->phys];
+    size_t width = phys_size[in[value_argument(call)]->phys];
 
     switch (width) {
     case 4: return add_values(call, in, rows, states, mask, 4);
@@ -595,7 +606,7 @@ done:
 static Status finish(AggCall *call, void *const *states, uint32_t count, Vector *out, Finish one)
 {
     Status st = OK;
-    SqlType type = call->arg_types[call->agg->args_count - 1];
+    SqlType type = call->arg_types[value_argument(call)];
     Scope *scope = scope_open(call->scope, "ordered set");
 
     for (uint32_t i = 0; i < count; i++) {

@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/map.h"
+#include "func/analytics/sketch.h"
 #include "func/ascii_twin.h"
 #include "func/derive.h"
 #include "func/extension/extension.h"
@@ -118,6 +119,7 @@ static struct {
     Scope *scope; /* never closed: the tables live as long as the process */
     StrMap *funcs;
     StrMap *aggs;
+    StrMap *extra_funcs, *extra_aggs;
     StrMap *windows;
     StrMap *operators;
     ARRAY(const FuncInfo *) all_funcs;
@@ -161,7 +163,7 @@ static void link_operator(OperatorInfo *op, const char *func)
 static void add_func(const FuncInfo *info)
 {
     ASSERT(info->oid != OID_INVALID && u64map_get(tables.funcs_by_oid, info->oid) == NULL);
-    add(tables.funcs, info->name, info);
+    add(info->is_extra ? tables.extra_funcs : tables.funcs, info->name, info);
     u64map_put(tables.funcs_by_oid, info->oid, (void *)info);
     array_push(tables.scope, &tables.all_funcs, info);
 }
@@ -195,6 +197,8 @@ static void build(void)
     tables.scope = scope_open(NULL, "functions");
     tables.funcs = strmap_new(tables.scope);
     tables.aggs = strmap_new(tables.scope);
+    tables.extra_funcs = strmap_new(tables.scope);
+    tables.extra_aggs = strmap_new(tables.scope);
     tables.windows = strmap_new(tables.scope);
     tables.operators = strmap_new(tables.scope);
     tables.funcs_by_oid = u64map_new(tables.scope);
@@ -202,8 +206,10 @@ static void build(void)
     for (uint32_t i = 0; i < ARRAY_COUNT(funcs); i++)
         add_func(&funcs[i]);
     add_ascii_twins();
-    for (uint32_t i = 0; i < ARRAY_COUNT(aggs); i++)
-        add(tables.aggs, aggs[i].name, &aggs[i]);
+    for (uint32_t i = 0; i < ARRAY_COUNT(aggs); i++) {
+        if (!sketch_is_stage(&aggs[i]))
+            add(aggs[i].is_extra ? tables.extra_aggs : tables.aggs, aggs[i].name, &aggs[i]);
+    }
     for (uint32_t i = 0; i < ARRAY_COUNT(windows); i++)
         add(tables.windows, windows[i].name, &windows[i]);
     for (uint32_t i = 0; i < ARRAY_COUNT(operators); i++) {
@@ -232,6 +238,22 @@ const FuncInfo *const *func_overloads(Str name, uint32_t *count)
 const AggInfo *const *agg_overloads(Str name, uint32_t *count)
 {
     return (const AggInfo *const *)overloads(&tables.aggs, name, count);
+}
+
+const FuncInfo *const *func_extras(Str name, uint32_t *count)
+{
+    return (const FuncInfo *const *)overloads(&tables.extra_funcs, name, count);
+}
+
+const AggInfo *const *agg_overloads_or_extras(Str name, uint32_t *count)
+{
+    const AggInfo *const *found = agg_overloads(name, count);
+    uint32_t functions;
+
+    if (*count)
+        return found;
+    func_overloads(name, &functions);
+    return functions ? NULL : (const AggInfo *const *)overloads(&tables.extra_aggs, name, count);
 }
 
 const OperatorInfo *const *operator_overloads(Str name, uint32_t *count)

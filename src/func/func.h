@@ -99,6 +99,9 @@ typedef struct FuncInfo {
     bool is_hidden_from_tenants;
     /* PostgreSQL added it after version 15. Applications may have defined their own, which wins. */
     bool is_newer;
+    /* No PostgreSQL has it, so applications may have their own. Only func_extras finds it by name.
+     */
+    bool is_extra;
     /* Whether the result changes only with SessionInfo.generation. `first` is the first argument if
        that is a constant, else NULL. NULL: it may change at any time. */
     bool (*is_session_constant)(const Datum *first);
@@ -175,10 +178,17 @@ typedef struct AggInfo {
     bool zero_if_empty; /* else NULL */
     bool ordered;     /* the order of input matters (string_agg, array_agg): ORDER BY is honoured */
     bool ordered_set; /* called with WITHIN GROUP: what it is ordered by are the last arguments */
-    bool is_newer;    /* as in FuncInfo */
-    const char *example; /* "select agg => text" */
+    bool keeps_input; /* every value, in any order; later arguments are the same in all rows */
+    bool is_newer, is_extra; /* as in FuncInfo */
+    const char *example;     /* "select agg => text" */
     const char *extension;
 } AggInfo;
+
+/* Whether the result is the first argument of the row that the second one selects. */
+static inline bool agg_picks_by_key(const AggInfo *info)
+{
+    return info->known == AGG_ARG_EXTREME || info->known == AGG_FIRST_OR_LAST;
+}
 
 /* Functions that exist over windows only; the executor computes them (exec/window). */
 typedef enum WindowKind {
@@ -237,6 +247,10 @@ bool func_setting_is_constant(const Datum *first);
 /* All overloads of a name; *count 0 if unknown. */
 const FuncInfo *const *func_overloads(Str name, uint32_t *count);
 const AggInfo *const *agg_overloads(Str name, uint32_t *count);
+/* The overloads with is_extra. They serve a call only if no other function fits. */
+const FuncInfo *const *func_extras(Str name, uint32_t *count);
+/* As agg_overloads, or else those with is_extra, unless a plugin's function has the name. */
+const AggInfo *const *agg_overloads_or_extras(Str name, uint32_t *count);
 const OperatorInfo *const *operator_overloads(Str name, uint32_t *count);
 const WindowInfo *const *window_overloads(Str name, uint32_t *count);
 const FuncInfo *func_by_oid(Oid oid);

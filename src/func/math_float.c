@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "func/rows.h"
 #include "func/scalar/random.h"
+#include "func/width_bucket.h"
 #include "os/random.h"
 
 #include <math.h>
@@ -239,38 +240,10 @@ KERNEL_TRY_ROWS(func_float8_power, {
 
 /* --- width_bucket --- */
 
-static Status bucket(Ctx *ctx, double x, double low, double high, int32_t count, int32_t *out)
-{
-    Status st = OK;
-    bool descending = low > high;
-
-    if (count <= 0)
-        FAIL(ctx, E_INVALID_ARGUMENT_FOR_WIDTH_BUCKET, "count must be greater than zero");
-    if (isnan(x) || isnan(low) || isnan(high))
-        FAIL(ctx, E_INVALID_ARGUMENT_FOR_WIDTH_BUCKET,
-             "operand, lower bound, and upper bound cannot be NaN");
-    if (isinf(low) || isinf(high))
-        FAIL(ctx, E_INVALID_ARGUMENT_FOR_WIDTH_BUCKET, "lower and upper bounds must be finite");
-    if (low == high)
-        FAIL(ctx, E_INVALID_ARGUMENT_FOR_WIDTH_BUCKET, "lower bound cannot equal upper bound");
-    if (descending ? x > low : x < low) {
-        *out = 0;
-    } else if (descending ? x <= high : x >= high) {
-        if (__builtin_add_overflow(count, 1, out))
-            FAIL(ctx, E_NUMERIC_OUT_OF_RANGE, "integer out of range");
-    } else {
-        /* Halves keep differences of huge bounds finite. */
-        double part = (x / 2 - low / 2) / (high / 2 - low / 2);
-        *out = (int32_t)MIN(part * count, (double)count - 1) + 1;
-    }
-done:
-    return st;
-}
-
 KERNEL_TRY_ROWS(func_float8_width_bucket,
-                TRY(bucket(call->ctx, KERNEL_ARG(double, 0), KERNEL_ARG(double, 1),
-                           KERNEL_ARG(double, 2), KERNEL_ARG(int32_t, 3),
-                           &KERNEL_RESULT(int32_t)));)
+                TRY(width_bucket(call->ctx, KERNEL_ARG(double, 0), KERNEL_ARG(double, 1),
+                                 KERNEL_ARG(double, 2), KERNEL_ARG(int32_t, 3),
+                                 &KERNEL_RESULT(int32_t)));)
 
 /* --- constants and random numbers --- */
 

@@ -59,6 +59,9 @@ typedef enum KnownAgg {
     AGG_RANGE_UNION,
     AGG_BIT_XOR,
     AGG_ANY_VALUE,
+    AGG_COUNT_IF,
+    AGG_ARG_EXTREME,
+    AGG_FIRST_OR_LAST,
 } KnownAgg;
 
 #endif

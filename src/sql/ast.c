@@ -415,6 +415,10 @@ static NameStrength figure_name(const AstNode *node, Str *name)
         const AstCast *cast = (const AstCast *)node;
         return figure_or_weak(cast->arg, cast->type->name.name, name);
     }
+    case AST_TRY_CAST: {
+        const AstTryCast *cast = (const AstTryCast *)node;
+        return figure_or_weak(cast->arg, ((const AstCast *)cast->fallback)->type->name.name, name);
+    }
     case AST_COLLATE: return figure_name(((const AstCollate *)node)->arg, name);
     case AST_GROUPING: return strong(STR("grouping"), name);
     case AST_SUBLINK: return figure_sublink((const AstSublink *)node, name);
@@ -447,6 +451,7 @@ const AstSublink *ast_naming_sublink(const AstNode *value)
         switch (value->kind) {
         case AST_INDIRECTION: value = ((const AstIndirection *)value)->arg; break;
         case AST_CAST: value = ((const AstCast *)value)->arg; break;
+        case AST_TRY_CAST: value = ((const AstTryCast *)value)->arg; break;
         case AST_COLLATE: value = ((const AstCollate *)value)->arg; break;
         case AST_CASE: value = ((const AstCase *)value)->otherwise; break;
         default: return NULL;

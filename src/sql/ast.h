@@ -15,6 +15,7 @@
 #include "sql/ast_node.h"
 #include "sql/ast_query.h"
 #include "sql/ast_replication.h"
+#include "sql/ast_reshape.h"
 #include "sql/ast_security.h"
 #include "sql/ast_types.h"
 #include "sql/ast_utility.h"

@@ -51,6 +51,7 @@ typedef struct AstCreateTable {
     AstTableRef *table;
     AstPersistence persistence;
     bool if_not_exists;
+    bool or_replace;
     AstList elements; /* AstColumnDef, AstConstraint, AstTableLike, as written */
     AstList inherits; /* AstTableRef; with partition_of it is the parent */
     struct AstPartitionBound *partition_of;
@@ -69,6 +70,7 @@ typedef struct AstCreateTableAs {
     AstNames columns;
     AstPersistence persistence;
     bool if_not_exists;
+    bool or_replace;
     bool select_into;
     bool materialized_view;
     bool with_no_data;

@@ -35,6 +35,7 @@ typedef struct AstColumnRef {
     AstNode node;
     AstNames path;
     bool star;
+    AstList excluded; /* AstColumnRef: * EXCLUDE (a, t.b); ast_walk does not visit them */
 } AstColumnRef;
 
 /* arg followed by AstSubscript and AstField steps. */
@@ -71,6 +72,7 @@ typedef struct AstFuncCall {
     bool within_group;
     bool star;            /* f(*) */
     bool distinct;        /* f(DISTINCT x) */
+    bool ignores_nulls;   /* f(x IGNORE NULLS) */
     bool variadic;        /* f(..., VARIADIC x) */
     bool sql_syntax;      /* written EXTRACT(..), POSITION(.. IN ..), x AT TIME ZONE y, ... */
     struct AstJson *json; /* the clauses of an SQL/JSON construct; else NULL */
@@ -193,6 +195,14 @@ typedef struct AstCast {
     AstNode *arg;
     AstTypeName *type;
 } AstCast;
+
+/* TRY_CAST(arg AS type). The type is held in an ordinary cast, so that stored definitions resolve
+   it, depend on it and show it like any other. */
+typedef struct AstTryCast {
+    AstNode node;
+    AstNode *arg;
+    AstNode *fallback; /* AstCast: NULL::type */
+} AstTryCast;
 
 typedef struct AstCollate {
     AstNode node;

@@ -136,6 +136,7 @@ typedef struct AstJoin {
     AstNode node;
     AstJoinType type;
     bool natural;
+    bool asof; /* inner or left, with `on` or `using_columns` */
     AstNode *left;
     AstNode *right;
     AstNames using_columns;
@@ -213,10 +214,11 @@ typedef struct AstSelect {
     AstList targets;     /* AstTarget */
     AstList from;
     AstNode *where;
-    AstList group; /* expressions and AstGroupingSet */
+    AstList group; /* expressions and AstGroupingSet; one AstStar for GROUP BY ALL */
     bool group_distinct;
     AstNode *having;
     AstList windows; /* AstWindowDef */
+    AstNode *qualify;
     /* VALUES */
     AstList values; /* AstValuesRow */
     /* a set operation: args[0] op args[1] op args[2] ..., read from the left; args are AstSelect */

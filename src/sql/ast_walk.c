@@ -3,9 +3,12 @@
 // Walks syntax trees by a table of each node kind's children; see ast_walk.h. Recursion is bounded
 // by AST_DEPTH_MAX.
 #include "sql/ast_walk.h"
+#include "sql/ast_define.h"
 #include "sql/ast_merge.h"
+#include "sql/ast_partition.h"
+#include "sql/ast_routine.h"
 
-#define CHILDREN_MAX 13
+#define CHILDREN_MAX 14
 
 typedef struct Child {
     uint16_t offset; /* 0 ends the row */
@@ -42,6 +45,7 @@ static const Child children[AST_KIND_COUNT][CHILDREN_MAX + 1] = {
     [AST_NULLIF] = {CHILD(AstNullIf, left), CHILD(AstNullIf, right)},
     [AST_MIN_MAX] = {CHILD(AstMinMax, args)},
     [AST_CAST] = {CHILD(AstCast, arg), CHILD(AstCast, type)},
+    [AST_TRY_CAST] = {CHILD(AstTryCast, arg), CHILD(AstTryCast, fallback)},
     [AST_COLLATE] = {CHILD(AstCollate, arg)},
     [AST_ROW] = {CHILD(AstRow, args)},
     [AST_ARRAY] = {CHILD(AstArray, elements)},
@@ -59,14 +63,17 @@ static const Child children[AST_KIND_COUNT][CHILDREN_MAX + 1] = {
     [AST_TABLE_SAMPLE] = {CHILD(AstTableSample, relation), CHILD(AstTableSample, args),
                           CHILD(AstTableSample, repeatable)},
     [AST_JOIN] = {CHILD(AstJoin, left), CHILD(AstJoin, right), CHILD(AstJoin, on)},
+    [AST_RESHAPE] = {CHILD(AstReshape, source), CHILD(AstReshape, measures),
+                     CHILD(AstReshape, keys), CHILD(AstReshape, group)},
+    [AST_PIVOT_KEY] = {CHILD(AstPivotKey, key), CHILD(AstPivotKey, values)},
     [AST_WITH] = {CHILD(AstWith, ctes)},
     [AST_CTE] = {CHILD(AstCte, query)},
     [AST_VALUES_ROW] = {CHILD(AstValuesRow, values)},
     [AST_SELECT] = {CHILD(AstSelect, with), CHILD(AstSelect, distinct_on),
                     CHILD(AstSelect, targets), CHILD(AstSelect, from), CHILD(AstSelect, where),
                     CHILD(AstSelect, group), CHILD(AstSelect, having), CHILD(AstSelect, windows),
-                    CHILD(AstSelect, values), CHILD(AstSelect, args), CHILD(AstSelect, order),
-                    CHILD(AstSelect, limit), CHILD(AstSelect, offset)},
+                    CHILD(AstSelect, qualify), CHILD(AstSelect, values), CHILD(AstSelect, args),
+                    CHILD(AstSelect, order), CHILD(AstSelect, limit), CHILD(AstSelect, offset)},
     [AST_INSERT] = {CHILD(AstInsert, with), CHILD(AstInsert, table), CHILD(AstInsert, columns),
                     CHILD(AstInsert, source), CHILD(AstInsert, on_conflict),
                     CHILD(AstInsert, returning)},
@@ -96,4 +103,31 @@ void ast_walk(AstNode **node, AstVisitor visit, void *arg)
         for (uint32_t i = 0; i < list.count; i++)
             ast_walk(&list.items[i], visit, arg);
     }
+}
+
+static bool copy_node(void *scope, AstNode **node)
+{
+    static const size_t bytes[AST_KIND_COUNT] = {
+#define AST_DEF(kind, structure) [kind] = sizeof(structure),
+#include "sql/ast.def"
+#undef AST_DEF
+    };
+    AstKind kind = (*node)->kind;
+
+    *node = memcpy(scope_alloc(scope, bytes[kind]), *node, bytes[kind]);
+    for (const Child *child = children[kind]; child->offset != 0; child++) {
+        AstList *list = (AstList *)((char *)*node + child->offset);
+
+        if (child->is_list && list->count > 0)
+            *list = ast_list(scope, list->items, list->count);
+    }
+    return true;
+}
+
+AstNode *ast_copy(Scope *scope, const AstNode *node)
+{
+    AstNode *copy = (AstNode *)node;
+
+    ast_walk(&copy, copy_node, scope);
+    return copy;
 }

@@ -13,6 +13,9 @@ typedef bool (*AstVisitor)(void *arg, AstNode **node);
 /* Covers SELECT, INSERT, UPDATE, DELETE and all expressions; other statements are leaves. */
 void ast_walk(AstNode **node, AstVisitor visit, void *arg);
 
+/* A copy of all nodes that ast_walk visits, with their locations. REQUIRES: it has no UPDATE. */
+AstNode *ast_copy(Scope *scope, const AstNode *node);
+
 /* True for a quoted literal. */
 static inline bool ast_is_string(const AstNode *node)
 {

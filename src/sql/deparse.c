@@ -20,6 +20,7 @@ typedef struct Layout {
     const char *group_distinct;
     const char *having;
     const char *window;
+    const char *qualify;
     const char *order;
     const char *offset;
     const char *limit;
@@ -36,6 +37,7 @@ static const Layout one_line = {
     .group_distinct = " GROUP BY DISTINCT ",
     .having = " HAVING ",
     .window = " WINDOW ",
+    .qualify = " QUALIFY ",
     .order = " ORDER BY ",
     .offset = " OFFSET ",
     .limit = " LIMIT ",
@@ -55,6 +57,7 @@ static const Layout view_lines = {
     .group_distinct = "\n  GROUP BY DISTINCT ",
     .having = "\n HAVING ",
     .window = "\n  WINDOW ",
+    .qualify = "\n QUALIFY ",
     .order = "\n  ORDER BY ",
     .offset = "\n OFFSET ",
     .limit = "\n LIMIT ",
@@ -172,7 +175,7 @@ static void deparse_range_function(StrBuf *buf, const AstRangeFunction *range)
 
 static void deparse_from_item(StrBuf *buf, const AstNode *node);
 
-static const char *join_words(const AstJoin *join)
+const char *sql_join_words(const AstJoin *join)
 {
     static const char *const words[] = {
         [AST_JOIN_INNER] = "JOIN ",
@@ -180,17 +183,22 @@ static const char *join_words(const AstJoin *join)
         [AST_JOIN_RIGHT] = "RIGHT JOIN ",
         [AST_JOIN_FULL] = "FULL JOIN ",
     };
-    bool cross = join->type == AST_JOIN_INNER && !join->natural && join->on == NULL &&
-                 join->using_columns.count == 0;
-    return cross ? "CROSS JOIN " : words[join->type];
+
+    /* In this order of the words, ASOF cannot be read as an alias of the left side. */
+    if (join->asof)
+        return join->type == AST_JOIN_LEFT ? "LEFT ASOF JOIN " : "INNER ASOF JOIN ";
+    return words[join->type];
 }
 
 static void deparse_join(StrBuf *buf, const AstJoin *join)
 {
+    bool cross = join->type == AST_JOIN_INNER && !join->natural && join->on == NULL &&
+                 join->using_columns.count == 0;
+
     strbuf_append_char(buf, '(');
     deparse_from_item(buf, join->left);
     strbuf_append_c(buf, join->natural ? " NATURAL " : " ");
-    strbuf_append_c(buf, join_words(join));
+    strbuf_append_c(buf, cross ? "CROSS JOIN " : sql_join_words(join));
     deparse_from_item(buf, join->right);
     if (join->using_columns.count > 0) {
         strbuf_append_c(buf, " USING (");
@@ -218,6 +226,34 @@ static void deparse_table_sample(StrBuf *buf, const AstTableSample *sample)
     }
 }
 
+static void deparse_target(StrBuf *buf, const AstNode *node);
+
+static void deparse_pivot_key(StrBuf *buf, const AstNode *node)
+{
+    sql_deparse_expr(buf, ((const AstPivotKey *)node)->key);
+    deparse_items(buf, " IN (", &((const AstPivotKey *)node)->values, deparse_target);
+    strbuf_append_char(buf, ')');
+}
+
+static void deparse_reshape(StrBuf *buf, const AstReshape *reshape)
+{
+    if (reshape->kind == AST_SUMMARIZE) {
+        strbuf_append_c(buf, "(SUMMARIZE SELECT * FROM ");
+        deparse_from_item(buf, reshape->source);
+    } else {
+        strbuf_append_char(buf, '(');
+        deparse_from_item(buf, reshape->source);
+        strbuf_append_c(buf, reshape->kind == AST_PIVOT ? " PIVOT" : " UNPIVOT");
+        strbuf_append_c(buf, reshape->includes_nulls ? " INCLUDE NULLS" : "");
+        deparse_items(buf, " (", &reshape->measures, deparse_target);
+        deparse_items(buf, " FOR ", &reshape->keys, deparse_pivot_key);
+        deparse_items(buf, " GROUP BY ", &reshape->group, sql_deparse_expr);
+        strbuf_append_char(buf, ')');
+    }
+    strbuf_append_char(buf, ')');
+    deparse_alias(buf, reshape->alias);
+}
+
 static void deparse_from_item(StrBuf *buf, const AstNode *node)
 {
     switch (node->kind) {
@@ -233,6 +269,7 @@ static void deparse_from_item(StrBuf *buf, const AstNode *node)
     case AST_RANGE_FUNCTION: deparse_range_function(buf, (const AstRangeFunction *)node); break;
     case AST_TABLE_SAMPLE: deparse_table_sample(buf, (const AstTableSample *)node); break;
     case AST_JOIN: deparse_join(buf, (const AstJoin *)node); break;
+    case AST_RESHAPE: deparse_reshape(buf, (const AstReshape *)node); break;
     default: ASSERT(!"an item of FROM");
     }
 }
@@ -260,6 +297,10 @@ static void deparse_group_item(StrBuf *buf, const AstNode *node)
     };
     const AstGroupingSet *set = (const AstGroupingSet *)node;
 
+    if (node->kind == AST_STAR) {
+        strbuf_append_c(buf, "ALL");
+        return;
+    }
     if (node->kind != AST_GROUPING_SET) {
         sql_deparse_expr(buf, node);
         return;
@@ -384,6 +425,7 @@ static void deparse_infer_key(StrBuf *buf, const AstNode *node);
 void sql_deparse_item(StrBuf *buf, const AstNode *item)
 {
     switch (item->kind) {
+    case AST_STAR:
     case AST_GROUPING_SET: deparse_group_item(buf, item); break;
     case AST_CTE: deparse_cte(buf, item); break;
     case AST_INDEX_KEY: deparse_infer_key(buf, item); break;
@@ -411,6 +453,7 @@ static void deparse_plain_select(StrBuf *buf, const AstSelect *select, const Lay
                   &select->group, deparse_group_item);
     deparse_clause(buf, layout->having, select->having);
     deparse_items(buf, layout->window, &select->windows, deparse_window_item);
+    deparse_clause(buf, layout->qualify, select->qualify);
 }
 
 static void deparse_arm(StrBuf *buf, const AstSelect *arm, const Layout *layout)

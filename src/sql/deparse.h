@@ -31,6 +31,8 @@ void sql_deparse_names(StrBuf *buf, const AstNames *names);
 void sql_deparse_indirection(StrBuf *buf, const AstList *steps);
 /* The clauses SEARCH and CYCLE, each after a blank. */
 void sql_deparse_search_cycle(StrBuf *buf, const AstCte *cte);
+/* "LEFT JOIN " and so on, but not NATURAL or CROSS. */
+const char *sql_join_words(const AstJoin *join);
 /* The name in front of a type. */
 void sql_deparse_column_name(StrBuf *buf, Str name);
 /* An SQL/JSON construct, without FILTER and OVER; and one of its arguments. */

@@ -234,6 +234,11 @@ static void deparse_column_ref(StrBuf *buf, const AstColumnRef *ref)
     }
     if (ref->star)
         strbuf_append_c(buf, ref->path.count > 0 ? ".*" : "*");
+    if (ref->excluded.count > 0) {
+        strbuf_append_c(buf, " EXCLUDE (");
+        sql_deparse_exprs(buf, &ref->excluded);
+        strbuf_append_char(buf, ')');
+    }
 }
 
 static void deparse_subscript(StrBuf *buf, const AstSubscript *subscript)
@@ -434,6 +439,15 @@ static void deparse_case(StrBuf *buf, const AstCase *expr)
     strbuf_append_c(buf, " END");
 }
 
+static void deparse_try_cast(StrBuf *buf, const AstTryCast *cast)
+{
+    strbuf_append_c(buf, "TRY_CAST(");
+    sql_deparse_expr(buf, cast->arg);
+    strbuf_append_c(buf, " AS ");
+    sql_deparse_type(buf, ((const AstCast *)cast->fallback)->type);
+    strbuf_append_char(buf, ')');
+}
+
 static void deparse_cast(StrBuf *buf, const AstCast *cast)
 {
     const AstConst *constant = (const AstConst *)cast->arg;
@@ -591,7 +605,7 @@ static void deparse_call_args(StrBuf *buf, const AstFuncCall *call)
         strbuf_append_c(buf, " ORDER BY ");
         sql_deparse_sort_keys(buf, &call->order);
     }
-    strbuf_append_char(buf, ')');
+    strbuf_append_c(buf, call->ignores_nulls ? " IGNORE NULLS)" : ")");
 }
 
 static void deparse_func_call(StrBuf *buf, const AstFuncCall *call)
@@ -789,6 +803,7 @@ void sql_deparse_expr(StrBuf *buf, const AstNode *expr)
     case AST_OP_ANY: deparse_op_any(buf, (const AstOpAny *)expr); break;
     case AST_BOOL_EXPR: deparse_bool_expr(buf, (const AstBoolExpr *)expr); break;
     case AST_CASE: deparse_case(buf, (const AstCase *)expr); break;
+    case AST_TRY_CAST: deparse_try_cast(buf, (const AstTryCast *)expr); break;
     case AST_CAST: deparse_cast(buf, (const AstCast *)expr); break;
     case AST_COLLATE: deparse_collate(buf, (const AstCollate *)expr); break;
     case AST_SUBLINK: deparse_sublink(buf, (const AstSublink *)expr); break;

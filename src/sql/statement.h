@@ -31,4 +31,21 @@ static inline bool statement_is_planned(AstKind kind)
     return is_planned[kind];
 }
 
+/* Whether it could drop a relation, or change how the rows of one are stored. */
+static inline bool statement_may_change_storage(const AstNode *statement)
+{
+    switch (statement->kind) {
+    case AST_ALTER_TABLE:
+    case AST_DROP:
+    case AST_TRUNCATE:
+    case AST_CLUSTER:
+    case AST_CREATE_INDEX:
+    case AST_REFRESH:
+    case AST_CREATE_TABLE_AS:
+    case AST_EXPLAIN: return true;
+    case AST_CREATE_TABLE: return ((const AstCreateTable *)statement)->or_replace;
+    default: return false;
+    }
+}
+
 #endif

@@ -632,6 +632,21 @@ static size_t get_value(Ctx *ctx, Scope *scope, const KeyColumn *column, Str key
     return get_plain(plain, phys, out) ? bytes : 0;
 }
 
+/* A shortcut for the most common keys. Bytes read; 0 if it does not apply. */
+static size_t get_ascending_integer(const KeyColumn *column, Str key, Datum *out)
+{
+    size_t bytes = column->type.oid == OID_INT8 ? 8 : column->type.oid == OID_INT4 ? 4 : 0;
+
+    if (bytes == 0 || column->descending || key.len < bytes)
+        return 0;
+    out->is_null = false;
+    if (bytes == 8)
+        out->int64 = get_int((const uint8_t *)key.ptr, 8);
+    else
+        out->int32 = (int32_t)get_int((const uint8_t *)key.ptr, 4);
+    return bytes;
+}
+
 Status key_decode(Ctx *ctx, Scope *scope, const KeyColumn *column, Str *key, Datum *out)
 {
     Status st = OK;
@@ -643,8 +658,12 @@ Status key_decode(Ctx *ctx, Scope *scope, const KeyColumn *column, Str *key, Dat
         *key = (Str){key->ptr + 1, key->len - 1};
         goto done;
     }
-    if (marker == 1)
-        bytes = get_value(ctx, scope, column, (Str){key->ptr + 1, key->len - 1}, out);
+    if (marker == 1) {
+        Str value = {key->ptr + 1, key->len - 1};
+        bytes = get_ascending_integer(column, value, out);
+        if (bytes == 0)
+            bytes = get_value(ctx, scope, column, value, out);
+    }
     if (bytes == 0)
         FAIL(ctx, E_DATA_CORRUPTED, "malformed key column of type %s",
              type_format(scope, column->type));

@@ -73,6 +73,12 @@ bool record_next(RecordReader *reader, Datum *out)
     return true;
 }
 
+static FieldHeader field_header(const Datum *field, Str value)
+{
+    return (FieldHeader){field->type.oid, field->type.typmod,
+                         field->is_null ? -1 : (int32_t)value.len};
+}
+
 Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, Str names,
                    StrView *out)
 {
@@ -100,8 +106,7 @@ Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, 
         Datum field = fields[i];
         io_unscale_numeric(&field);
         Str value = datum_flat_bytes(&field);
-        FieldHeader header = {field.type.oid, field.type.typmod,
-                              field.is_null ? -1 : (int32_t)value.len};
+        FieldHeader header = field_header(&field, value);
         memcpy(at, &header, sizeof header);
         at += sizeof header;
         if (value.len)
@@ -111,6 +116,20 @@ Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, 
     *out = strview_make(start, bytes);
 done:
     return st;
+}
+
+void record_append(StrBuf *out, const Datum *fields, uint32_t count)
+{
+    strbuf_append(out, &count, sizeof count);
+    for (uint32_t i = 0; i < count; i++) {
+        Datum field = fields[i];
+        io_unscale_numeric(&field);
+        Str value = datum_flat_bytes(&field);
+        FieldHeader header = field_header(&field, value);
+
+        strbuf_append(out, &header, sizeof header);
+        strbuf_append_str(out, value);
+    }
 }
 
 /* Composite types nest only as deeply as DDL declares them; a damaged file could go further. */

@@ -27,6 +27,8 @@ bool record_next(RecordReader *reader, Datum *out);
 /* Packs the fields into `scope`; `names`: a text array, empty: none. */
 Status record_make(Ctx *ctx, Scope *scope, const Datum *fields, uint32_t count, Str names,
                    StrView *out);
+/* Appends the same without names. REQUIRES: the fields take less than 1 GiB. */
+void record_append(StrBuf *out, const Datum *fields, uint32_t count);
 /* False: the fields have no names. */
 bool record_names(Str bytes, ArrayView *out);
 /* The same as record_make takes them. */

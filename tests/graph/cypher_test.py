@@ -239,6 +239,33 @@ def test_privileges_and_policies(server):
         same(flat(c, REACHED), [2, 3], "the owner again")
 
 
+def test_a_session_checks_its_traversals_again(server):
+    """It remembers what a traversal reads, until a definition, a privilege or the role changes."""
+    with fresh(server) as owner, Client(server) as c:
+        owner.rows("""CREATE ROLE walkers; CREATE ROLE walker IN ROLE walkers; CREATE ROLE idler;
+            GRANT USAGE ON SCHEMA g TO PUBLIC; GRANT SELECT ON g._ag_label_vertex TO PUBLIC;
+            GRANT SELECT ON g._ag_label_edge TO walkers""")
+        for client, change, reached in (
+                (c, "SET ROLE walker", [2, 3]), (c, "SET ROLE idler", None), (c, "SET ROLE walker", [2, 3]),
+                (owner, "REVOKE walkers FROM walker", None), (owner, "GRANT walkers TO walker", [2, 3]),
+                (owner, "REVOKE SELECT ON g._ag_label_edge FROM walkers", None),
+                (c, "RESET ROLE; BEGIN; GRANT SELECT ON g._ag_label_edge TO walker; SET ROLE walker", [2, 3]),
+                (c, "ROLLBACK; SET ROLE walker", None), (owner, "GRANT SELECT ON g._ag_label_edge TO walker", [2, 3]),
+                (owner, "ALTER TABLE g._ag_label_edge ENABLE ROW LEVEL SECURITY", []), (c, "RESET ROLE", [2, 3]),
+                (owner, "ALTER TABLE g._ag_label_edge DISABLE ROW LEVEL SECURITY", [2, 3]),
+                (c, "BEGIN; DELETE FROM g._ag_label_edge WHERE start_id = 2", [2]), (c, "ROLLBACK", [2, 3])):
+            client.rows(change)
+            for _ in range(2):
+                if reached is None:
+                    fails(c, statement(REACHED), "42501")
+                else:
+                    same(flat(c, REACHED), reached, change)
+        for weight in [*range(12), 1, 2] * 2:  # more filters than it remembers
+            same(flat(c, f"MATCH ()-[* {{w: {weight}}}]->(b) RETURN b.n"), [weight + 1] * (weight in (1, 2)))
+        owner.rows("TRUNCATE g._ag_label_edge")
+        same(flat(c, REACHED), [])
+
+
 def test_declared_graph(server):
     with Client(server) as c:
         make_shop(c)

@@ -163,6 +163,16 @@ def test_neighbourhoods_of_a_large_graph(server):
         same(cypher(c, "MATCH (a)-[*0..2]-(b) WHERE id(a) = 7 RETURN b"), [])
 
 
+def test_ends_of_small_and_large_searches(server):
+    """A search changes from a hash table to a bitmap when it has met some hundred vertices."""
+    with Client(server) as c:
+        for name, arrow, graph in load(c, 1, 1500, 4500):
+            for start, hops in zip(graph, range(1, 10), strict=False):
+                text = f"MATCH (a:V {{n: {start}}}){arrow.format(f':E*0..{hops}')}(b) RETURN DISTINCT b.n"
+                same(sorted(n for n, in cypher(c, text, graph=name)),
+                     sorted(nx.single_source_shortest_path_length(graph, start, hops)), text)
+
+
 def test_long_trail(server):
     """Beyond the depth at which used edges move to a bitmap."""
     with Client(server) as c:

@@ -6,8 +6,7 @@
 
 #include "catalog/property/property.h"
 #include "func/index/cells.h"
-
-#define PROPERTY_CELLS "cells"
+#include "types/contrib/cube.h"
 
 static const OpClass *declared_class(const Index *index, uint32_t column)
 {
@@ -15,28 +14,35 @@ static const OpClass *declared_class(const Index *index, uint32_t column)
                       index->columns[column].key.type.oid);
 }
 
-bool index_has_cells(const Index *index)
+/* The property that says whether a column of the class has cells. Cubes got theirs later. */
+static const char *cells_property(const OpClass *opclass)
 {
-    return index_is_inverted(index) && property_is_true(&index->object, PROPERTY_CELLS);
+    return opclass->type == OID_CUBE ? "cube_cells" : "cells";
 }
 
 bool index_add_cells(Scope *scope, Index *index)
 {
-    bool is_geometric = false;
+    bool is_changed = false;
 
-    for (uint32_t i = 0; index_is_inverted(index) && i < index->columns_count; i++)
-        is_geometric |= opclass_with_cells(declared_class(index, i)) != NULL;
-    if (!is_geometric || index->exclusion || index_has_cells(index))
+    if (!index_is_inverted(index) || index->exclusion)
         return false;
-    property_set(scope, &index->object, "", (Property){PROPERTY_CELLS, "true"});
-    return true;
+    for (uint32_t i = 0; i < index->columns_count; i++) {
+        const OpClass *twin = opclass_with_cells(declared_class(index, i));
+
+        if (twin == NULL || property_is_true(&index->object, cells_property(twin)))
+            continue;
+        property_set(scope, &index->object, "", (Property){cells_property(twin), "true"});
+        is_changed = true;
+    }
+    return is_changed;
 }
 
 const OpClass *index_opclass(const Index *index, uint32_t column)
 {
     const OpClass *opclass = declared_class(index, column);
-    bool is_by_x = opclass && opclass->terms == &point_terms;
-    const OpClass *twin = is_by_x && index_has_cells(index) ? opclass_with_cells(opclass) : NULL;
+    bool has_cells = opclass && opclass->terms == &point_terms &&
+                     property_is_true(&index->object, cells_property(opclass));
+    const OpClass *twin = has_cells ? opclass_with_cells(opclass) : NULL;
 
     return twin ? twin : opclass;
 }

@@ -13,10 +13,9 @@ static inline bool index_is_inverted(const Index *index)
     return index_methods[index->method].inverted;
 }
 
-/* Whether its geometric columns have the terms of func/index/cells.h. Those of exclusion
-   constraints and of release 0.2.0 do not. */
-bool index_has_cells(const Index *index);
-/* For an index that is about to be built. Returns whether that changes its entries. */
+/* Gives the geometric columns of an index that is about to be built the terms of
+   func/index/cells.h, which those of exclusion constraints and of release 0.2.0 lack. Returns
+   whether that changes its entries. */
 bool index_add_cells(Scope *scope, Index *index);
 
 /* Never NULL for an inverted index. */

@@ -12,6 +12,7 @@
 #include "catalog/routine/routine.h"
 #include "catalog/sequence.h"
 #include "catalog/system_views.h"
+#include "catalog/table_shards.h"
 #include "catalog/types/row_type.h"
 #include "commands/ddl_int.h"
 #include "commands/introspect/describe_int.h"
@@ -26,11 +27,13 @@ typedef struct Measure {
     const BindEnv *env;
     const Catalog *catalog;
     Storage *storage;
+    FuncCall *call;
     int variant;
     const Datum *args;
     uint32_t args_count;
     int64_t out;
-    bool found; /* else the answer is NULL */
+    bool found;      /* else the answer is NULL */
+    Status measured; /* of asking the shards for their sizes */
 } Measure;
 
 static void give(Measure *m, int64_t value)
@@ -174,16 +177,20 @@ static Status unknown(Measure *m UNUSED)
 
 // --- sizes --------------------------------------------------------------------------------------
 
-static int64_t relation_bytes(const Measure *m, RelationId relation)
+static int64_t relation_bytes(Measure *m, RelationId relation)
 {
     uint64_t rows, bytes = 0;
 
+    if (relation_is_sharded(relation) && !m->call->state) { /* once for the whole statement */
+        m->call->state = m->storage;
+        m->measured = table_measure_shards(m->ctx, m->catalog);
+    }
     if (m->storage)
         storage_relation_size(m->storage, relation, &rows, &bytes);
     return (int64_t)bytes;
 }
 
-static int64_t indexes_bytes(const Measure *m, const Table *table)
+static int64_t indexes_bytes(Measure *m, const Table *table)
 {
     int64_t bytes = 0;
 
@@ -424,6 +431,7 @@ static Status describe_number(Session *session, FuncCall *call, const Datum *arg
                  .env = &env,
                  .catalog = env.catalog,
                  .storage = hooks->storage(session),
+                 .call = call,
                  .variant = call->func->variant,
                  .args = arg,
                  .args_count = call->args_count};
@@ -435,7 +443,7 @@ static Status describe_number(Session *session, FuncCall *call, const Datum *arg
         out->int32 = (int32_t)m.out;
     else
         out->int64 = m.out;
-    return st;
+    return st == OK ? m.measured : st;
 }
 
 /* The variant asks for the ancestors instead of the descendants. */

@@ -6,6 +6,7 @@
 #include "commands/table/alter_int.h"
 #include "commands/table/column_tuning.h"
 #include "commands/table/foreign_key.h"
+#include "commands/table/sharding.h"
 
 #include "catalog/statistics.h"
 #include "catalog/types/system_column.h"
@@ -293,6 +294,8 @@ Status alter_drop_column(Ddl *d, Oid table, const AstAlterCommand *command)
             (draft.columns.count - at - 1) * sizeof *draft.columns.data);
     draft.columns.count--;
     alter_forget_statistics(d, &draft, column_id);
+    if (sharding_drop_column(d, &draft, column_id))
+        alter_change(d, table)->rewrites = true;
     TRY(alter_put(d, &draft, true));
 done:
     return st;

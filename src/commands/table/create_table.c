@@ -12,6 +12,7 @@
 #include "commands/table/column_tuning.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_order.h"
+#include "commands/table/replace_table.h"
 #include "commands/table/sharding.h"
 #include "commands/table/temporary.h"
 #include "commands/type_ddl.h"
@@ -631,6 +632,8 @@ Status ddl_create_table(Ddl *d, const AstCreateTable *ast)
     TRY(check_supported(d, ast));
     TRY(ddl_creation_schema(d, &ast->table->name, ast->persistence, &schema));
     TRY(ddl_check_on_commit(d, schema, ast->on_commit));
+    if (ast->or_replace)
+        TRY(ddl_drop_replaced(d, schema, name));
     const UserType *type = catalog_type(d->catalog, schema, name);
     if (catalog_relation(d->catalog, schema, name) ||
         (type && type_is_composite(type->object.oid))) {

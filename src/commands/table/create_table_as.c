@@ -5,6 +5,7 @@
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/property/properties.h"
+#include "commands/table/replace_table.h"
 #include "commands/table/temporary.h"
 
 static Status add_columns(Ddl *d, const AstCreateTableAs *ast, const PlannedStatement *query,
@@ -76,6 +77,8 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
         d->env->is_skipped = true;
         return OK;
     }
+    if (ast->or_replace)
+        TRY(ddl_begin_replace(d, schema, name, &name));
     if (ast->materialized_view)
         TRY(ddl_define_view(d, ast->query, &view, &query));
     if (!ast->with_no_data) /* a definition's plan cannot be run */
@@ -100,6 +103,8 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     else if (!ast->with_no_data)
         TRY(fill(d, &query, &draft.table));
     ddl_set_on_commit(d, &draft.table, ast->on_commit);
+    if (ast->or_replace)
+        TRY(ddl_finish_replace(d, draft.table.object.oid, ast->table->name.name));
 done:
     return st;
 }

@@ -312,6 +312,39 @@ done:
     return st;
 }
 
+bool sharding_drop_column(Ddl *d, TableDraft *draft, uint32_t column_id)
+{
+    Str options = draft->table.options, key = table_layout(options).shard_key;
+    const char *kept = "";
+    bool is_in_key = false;
+    uint32_t id;
+
+    for (Str ids = key; table_layout_next_id(&ids, &id);) {
+        is_in_key |= id == column_id;
+        if (id != column_id)
+            kept = scope_printf(d->scope, "%s%s%u", kept, *kept ? " " : "", id);
+    }
+    if (!is_in_key)
+        return false;
+    draft->table.options = STR("");
+    for (Str rest = options; rest.len;) {
+        const char *comma = memchr(rest.ptr, ',', rest.len);
+        Str item = str_make(rest.ptr, comma ? (size_t)(comma - rest.ptr) : rest.len);
+        size_t taken = item.len + (comma != NULL);
+
+        rest = str_make(rest.ptr + taken, rest.len - taken);
+        if (!table_layout(item).shard_key.len)
+            draft->table.options =
+                str_from(scope_printf(d->scope, "%.*s%s%.*s", STR_ARGS(draft->table.options),
+                                      draft->table.options.len ? "," : "", STR_ARGS(item)));
+    }
+    if (*kept)
+        add_option(d, &draft->table.options, "shard_key", str_from(kept));
+    else if (!table_layout(draft->table.options).is_sharded) /* it must not become unsharded */
+        add_number(d, &draft->table.options, "replicas", TABLE_REPLICAS_DEFAULT);
+    return relation_is_sharded(draft->table.relation_id);
+}
+
 bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)
 {
     TableLayout before = table_layout(from->options), after = table_layout(draft->table.options);
@@ -348,23 +381,6 @@ static Status place(Ddl *d, const Table *table, const Index *index)
                               index ? index->relation_id : table->relation_id);
 }
 
-static Status check_shard_key(Ddl *d, const Table *table)
-{
-    Str ids = table_layout(table->options).shard_key;
-    uint32_t id;
-
-    while (table_layout_next_id(&ids, &id)) {
-        if (ddl_column_by_id(table, id) != UINT32_MAX)
-            continue;
-        error_raise(d->ctx, E_INVALID_TABLE_DEFINITION,
-                    "cannot drop a column of the shard key of \"%.*s\"",
-                    STR_ARGS(table->object.name));
-        error_hint(d->ctx, "Change or reset shard_key first.");
-        return E_INVALID_TABLE_DEFINITION;
-    }
-    return OK;
-}
-
 /* A node of release 0.2.0 would not pass the options on to new partitions. `object` is a table, or
    one's partition key. */
 static Status check_partitioned(Ddl *d, const Object *object)
@@ -396,7 +412,6 @@ Status sharding_place(Ddl *d, const Object *object)
         return place(d, (const Table *)catalog_by_oid(d->catalog, index->table), index);
     if (object->kind != OBJECT_TABLE)
         return OK;
-    TRY(check_shard_key(d, table));
     TableLayout layout = table_layout(table->options);
     if (layout.is_sharded && layout.is_reference)
         FAIL(d->ctx, E_INVALID_TABLE_DEFINITION, "a reference table cannot have sharding options");

@@ -22,6 +22,8 @@ Status sharding_place(Ddl *d, const Object *object);
 /* For a draft whose options have changed: true if its rows must be written again. Then it has a new
    relation. */
 bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft);
+/* Takes the column out of the shard key. True if the rows must then be written again. */
+bool sharding_drop_column(Ddl *d, TableDraft *draft, uint32_t column_id);
 /* A new relation for an index of the table. */
 RelationId sharding_index_relation(Ddl *d, const Table *table);
 

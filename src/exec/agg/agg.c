@@ -7,6 +7,7 @@
 #include "base/vectorize.h"
 #include "exec/builders.h"
 #include "exec/fast_paths.h"
+#include "func/analytics/sketch.h"
 
 static AggStage *stage_of(Source *source)
 {
@@ -703,7 +704,8 @@ static void init_items(Query *query, AggStage *self)
         item->state_at = at;
         at += (uint32_t)align_up(item->info->state_bytes(item->arg_types), 16);
         self->has_deferred |= item->deferred;
-        self->has_ordered_set |= item->info->ordered_set;
+        self->has_ordered_set |=
+            item->info->ordered_set || item->info->keeps_input || agg_is_sketch(item->info);
         self->has_late |= item->late;
         self->groups_deferred |= item->deferred && expr->agg.filter == NULL;
     }

@@ -66,17 +66,23 @@ Status producer_new_built(Query *query, Status (*build)(Query *query, void *arg,
     return st;
 }
 
+Query *query_new_part(const Query *parent, Scope *scope, const ExecEnv *env)
+{
+    Query *query = query_new(parent->ctx, scope, env, parent, parent->outer);
+
+    query->depth = parent->depth;
+    query->counted = parent->counted;
+    query->sharing = parent->sharing;
+    return query;
+}
+
 static Status new_part(Query *parent, Scope *scope, const ExecEnv *env, const Plan *plan,
                        ExecSink sink, Producer **out)
 {
     Status st = OK;
     Producer *whole = parent->producer;
-    Query *query = query_new(parent->ctx, scope, env, parent, parent->outer);
 
-    query->depth = parent->depth; /* it is no subquery */
-    query->counted = parent->counted;
-    query->sharing = parent->sharing;
-    TRY(producer_new(query, plan, sink, out));
+    TRY(producer_new(query_new_part(parent, scope, env), plan, sink, out));
     if (whole && !whole->is_built) {
         (*out)->next_part = whole->parts;
         whole->parts = *out;

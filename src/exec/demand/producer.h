@@ -50,6 +50,8 @@ typedef struct StoreReader {
 void store_reader_next(StoreReader *reader, Scope *scope, const RowStore *store, uint64_t rows_max,
                        Batch *out);
 
+/* A query without steps that is no subquery: it has the outer rows and the CTEs of `parent`. */
+Query *query_new_part(const Query *parent, Scope *scope, const ExecEnv *env);
 /* query.c: a subquery of the worker's query, without steps. `row` may be NULL. */
 Status query_new_nested(Worker *worker, Scope *scope, const ExecEnv *env, const OuterFrame *row,
                         Query **out);

@@ -182,19 +182,42 @@ static Status find_ranges(Query *query, FilteredScan *self)
     return st;
 }
 
+/* A scan that stops early may be one of many, as in a function. */
+static Status has_copies(Query *query, const FilteredScan *self, bool *out)
+{
+    const Snapshot *snapshot = query->env->snapshot;
+    const ScanSource *table = self->table;
+    RelationId relations[] = {self->read.index, self->read.table};
+    CopyQuestion question = {.snapshot = snapshot,
+                             .relations = self->read.index ? relations : relations + 1,
+                             .relations_count = self->read.index && self->read.table ? 2 : 1,
+                             .replaces_plan = true};
+
+    *out = false;
+    if (!table->plan->scan.stops_early && !query->below_limit &&
+        table->plan->scan.rows_read > COPIED_PLAN_ROWS_MAX)
+        return OK;
+    if (table->ranges_count == 1 && !self->sends_keys)
+        question.range = table->ranges;
+    return snapshot->remote->ops->has_copies(query->ctx, &question, out);
+}
+
 /* There is one morsel, so the calling thread reads it. */
 static Status prepare(Query *query, Source *source, uint32_t *morsels)
 {
     Status st = OK;
     FilteredScan *self = (FilteredScan *)source;
     ScanSource *table = self->table;
-    bool is_possible = false;
+    bool is_possible = false, is_copied = false;
 
     TRY(choose_relations(query, self, &is_possible));
     if (is_possible) {
         TRY(find_ranges(query, self));
         is_possible = table->plan->scan.rows_read >= self->rows_min * table->ranges_count;
     }
+    if (is_possible)
+        TRY(has_copies(query, self, &is_copied));
+    is_possible &= !is_copied;
     if (is_possible)
         st = encode_plan(query, self, &is_possible);
     if (eval_is_own_error(st)) { /* of a value that may never be needed */

@@ -308,6 +308,35 @@ done:
     return st;
 }
 
+/* A small fragment may be one of many, as in a function. */
+static Status has_copies(Query *query, const Gather *self, bool *out)
+{
+    Status st = OK;
+    const Snapshot *snapshot = query->env->snapshot;
+    double rows = 0;
+
+    for (const Leg *leg = self->legs; leg < self->legs + self->legs_count; leg++)
+        rows += rows_to_fetch(leg, leg->fragment, self->may_end_early);
+    *out = false;
+    if (rows > COPIED_PLAN_ROWS_MAX || self->exchanges || self->legs->parts.scans.count == 0)
+        return OK;
+    *out = true;
+    for (const Leg *leg = self->legs; leg < self->legs + self->legs_count; leg++) {
+        CopyQuestion question = {.snapshot = snapshot,
+                                 .relations = leg->parts.relations.data,
+                                 .relations_count = leg->parts.relations.count,
+                                 .first_shard = leg->first_shard,
+                                 .end_shard = leg->end_shard,
+                                 .replaces_plan = true};
+        bool is_copied;
+
+        TRY(snapshot->remote->ops->has_copies(query->ctx, &question, &is_copied));
+        *out &= is_copied;
+    }
+done:
+    return st;
+}
+
 /* Chooses the legs' shards and encodes their plans, unless the coordinator should run them. */
 static Status prepare_legs(Query *query, Gather *self, bool *is_remote)
 {
@@ -327,6 +356,8 @@ static Status prepare_legs(Query *query, Gather *self, bool *is_remote)
     if (st == OK && self->legs_count == 1 && first->end_shard == first->first_shard + 1)
         TRY(self->ops->steer(query->ctx, query->env->snapshot,
                              first->shards.sets[first->first_shard], &is_near));
+    if (st == OK && !is_near)
+        TRY(has_copies(query, self, &is_near));
     if (is_near || widens_reads(query, self))
         goto done;
     for (uint32_t i = 0; st == OK && i < self->legs_count; i++)

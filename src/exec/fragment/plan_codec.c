@@ -129,6 +129,7 @@ static void code_window_function(Coder *c, Expr *expr)
     for (uint32_t i = 0; i < count; i++)
         expr->window = all[i].oid == oid ? &all[i] : expr->window;
     require(c, expr->window != NULL);
+    expr->ignores_nulls = code_flag(c, expr->ignores_nulls);
 }
 
 static void code_details(Coder *c, Expr *expr)

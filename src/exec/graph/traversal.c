@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Trails are enumerated depth first, with an explicit stack. Ends are found breadth first over a
-// bitmap. A shortest path to a target is searched from both sides; all shortest paths are walked
+// Trails are enumerated depth first, with an explicit stack. Ends are found breadth first.
+// A shortest path to a target is searched from both sides; all shortest paths are walked
 // back along the levels of one breadth-first search. See traversal.h.
 #include "exec/graph/traversal.h"
 
@@ -11,6 +11,16 @@
 #define SCANNED_STEPS 32 /* a trail's first edges are searched, the later ones kept in a bitmap */
 #define CHECK_EVERY   4096
 #define PREFETCHED    8 /* vertices of the queue */
+
+#define FEW_BITS     10
+#define FEW_ENDS_MAX (1u << (FEW_BITS - 1))
+
+/* The vertices that a search for ends has met. Clearing a bitmap of a large graph takes longer than
+   a small search, so the first ones are in a hash table. */
+typedef struct Seen {
+    uint64_t *bitmap;
+    uint32_t few[1 << FEW_BITS]; /* a vertex + 1, or 0; unused once there is a bitmap */
+} Seen;
 
 /* Iterates over a vertex's edges. */
 typedef struct Cursor {
@@ -256,9 +266,33 @@ static ALWAYS_INLINE void prefetch_neighbours(const Traversal *t, const Neighbou
     }
 }
 
+/* False if it was there already. REQUIRES: there is no bitmap. */
+static bool add_to_few(Seen *seen, uint32_t vertex)
+{
+    uint32_t at = vertex * UINT32_C(0x9e3779b1) >> (32 - FEW_BITS);
+
+    for (; seen->few[at]; at = (at + 1) % ARRAY_COUNT(seen->few)) {
+        if (seen->few[at] == vertex + 1)
+            return false;
+    }
+    seen->few[at] = vertex + 1;
+    return true;
+}
+
+static Status change_to_bitmap(Ctx *ctx, Traversal *t, Seen *seen)
+{
+    Status st = new_bitmap(ctx, t->scope, t->spec.graph->vertices.count, &seen->bitmap);
+
+    for (size_t i = 0; st == OK && i < ARRAY_COUNT(seen->few); i++) {
+        if (seen->few[i])
+            bitmap_set(seen->bitmap, seen->few[i] - 1);
+    }
+    return st;
+}
+
 /* Appends the unseen neighbours on one side of the vertex at `position` in the queue. */
 static Status add_neighbours(Ctx *ctx, Traversal *t, const Neighbours *side, uint32_t position,
-                             uint64_t *seen)
+                             Seen *seen)
 {
     uint32_t from = ((const uint32_t *)t->ends.data)[position];
     size_t count = t->ends_count, first = side->first[from], last = side->first[from + 1];
@@ -266,14 +300,26 @@ static Status add_neighbours(Ctx *ctx, Traversal *t, const Neighbours *side, uin
     Status st = needed > t->ends.bytes ? growing_reserve(ctx, t->scope, &t->ends, needed) : OK;
     uint32_t *ends = t->ends.data;
 
+    if (st == OK && seen->bitmap == NULL && count + last - first > FEW_ENDS_MAX)
+        st = change_to_bitmap(ctx, t, seen);
+    if (st != OK)
+        return st;
     prefetch_neighbours(t, side, position);
-    for (size_t at = first; st == OK && at < last; at++) {
-        uint32_t vertex = ends[count] = side->vertices[at];
-        count += !bitmap_get(seen, vertex);
-        bitmap_set(seen, vertex);
+    uint64_t *bitmap = seen->bitmap;
+    if (bitmap) {
+        for (size_t at = first; at < last; at++) {
+            uint32_t vertex = ends[count] = side->vertices[at];
+            count += !bitmap_get(bitmap, vertex);
+            bitmap_set(bitmap, vertex);
+        }
+    } else {
+        for (size_t at = first; at < last; at++) {
+            ends[count] = side->vertices[at];
+            count += add_to_few(seen, ends[count]);
+        }
     }
     t->ends_count = (uint32_t)count;
-    return st == OK ? tick(ctx, t) : st;
+    return tick(ctx, t);
 }
 
 /* ends[0] is the start, which counts only if it is reached. */
@@ -283,20 +329,19 @@ static Status find_ends(Ctx *ctx, Traversal *t)
     const TraversalSpec *spec = &t->spec;
     bool both_ways = spec->follows[OUTGOING] && spec->follows[INCOMING], has_start = spec->min <= 0;
     bool may_return = spec->kind == TRAVERSAL_ENDS && !has_start;
-    uint64_t *seen = NULL;
+    Seen seen = {0};
     uint32_t at = 0;
 
-    TRY(new_bitmap(ctx, t->scope, spec->graph->vertices.count, &seen));
     TRY(growing_reserve(ctx, t->scope, &t->ends, sizeof(uint32_t)));
     ((uint32_t *)t->ends.data)[t->ends_count++] = spec->start;
     /* In one direction, the search itself may find the start again. */
     if (!may_return || both_ways)
-        bitmap_set(seen, spec->start);
+        add_to_few(&seen, spec->start);
     for (int64_t depth = 0; depth < spec->max && at < t->ends_count; depth++) {
         for (uint32_t end = t->ends_count; at < end; at++) {
             for (uint32_t side = 0; side < 2; side++) {
                 if (spec->follows[side])
-                    TRY(add_neighbours(ctx, t, &spec->graph->sides[side], at, seen));
+                    TRY(add_neighbours(ctx, t, &spec->graph->sides[side], at, &seen));
             }
         }
     }

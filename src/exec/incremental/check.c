@@ -68,6 +68,7 @@ static const char *refused_operator(const ViewQuery *query, const Plan *plan)
         if (plan != query->aggregate)
             return "aggregation below a join or another aggregation";
         return plan->aggregate.sets_count ? "grouping sets" : NULL;
+    case PLAN_ASOF_JOIN: return "ASOF JOIN";
     case PLAN_DISTINCT: return "DISTINCT";
     case PLAN_SORT: return "ORDER BY";
     case PLAN_LIMIT: return "LIMIT or OFFSET";

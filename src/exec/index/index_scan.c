@@ -2,12 +2,11 @@
 //
 // Scans that fetch rows by key: through an index, from a list of keys, or from the candidates of
 // several indexes. Batches are as small as a LIMIT above allows. With too many candidates, the
-// table scan that this one wraps runs instead. Below a hash join, the span of its keys can give
+// table scan that this one wraps runs instead. Below a hash join, its keys can give
 // candidates too.
-#include "catalog/row_stamp.h"
-#include "catalog/statistics.h"
-#include "exec/index/key_cursor.h"
-#include "exec/join/join_filter.h"
+#include "exec/eval/own_error.h"
+#include "exec/index/join_keys.h"
+#include "exec/index/rivals.h"
 #include "exec/limit.h"
 
 #define FETCH_ROWS_MAX 512
@@ -17,6 +16,7 @@ typedef struct IndexScan {
     ScanSource *table;
     KeyCursor *cursor; /* NULL: the table scan runs */
     Filter *filter;
+    Rivals *rivals; /* may be NULL */
     RowKeys rows;
     uint64_t read;
 } IndexScan;
@@ -27,6 +27,7 @@ static Status skip_offset(Worker *worker, IndexScan *self)
     Status st = OK;
 
     for (uint64_t left = limit_take_offset(self->table->to); left; left -= self->rows.count) {
+        self->rivals = NULL; /* they would not know which rows were skipped */
         TRY(ctx_check_cancel(worker->ctx));
         scope_reset(worker->batch);
         self->rows.count = 0;
@@ -39,56 +40,41 @@ done:
     return st;
 }
 
-/* False unless an index serves the span of the join's keys, and few rows are expected in it. */
-static bool span_branch(Query *query, const JoinFilter *filter, ScanBranch *out)
+/* The scan, or a copy that tries the keys of a hash join before its own branches. */
+static const Plan *with_join_keys(Query *query, const Plan *plan)
 {
-    const ScanPlan *scan = &filter->scan->scan;
-    const Table *table = scan->table;
-    uint32_t slot = filter->slots[0];
-    Datum low, high;
+    const ScanPlan *scan = &plan->scan;
+    ScanBranch keys = {.group = UINT32_MAX};
 
-    if (!join_filter_span(filter, filter->scan->columns[slot].type, &low, &high))
-        return false;
-    uint32_t id = table_stored_column(table, scan->column_at[slot])->id;
-    const ColumnStatistics *column = statistics_column(table->statistics, id);
-    double rows_each = column ? table->statistics->rows / MAX(column->distinct, 1) : 1;
-    if ((double)join_filter_span_values(filter) * rows_each > scan->candidates_max)
-        return false;
-    for (uint32_t bits = scan->span_indexes; bits; bits &= bits - 1) {
-        const Index *index = table->indexes[__builtin_ctz(bits)];
-        index = index->clustered ? NULL : index;
-        if (key_part_position(table, index, 0) != scan->column_at[slot])
-            continue;
-        *out = (ScanBranch){.index = index,
-                            .bounds = {.low = expr_const(query->scope, &low),
-                                       .high = expr_const(query->scope, &high),
-                                       .low_inclusive = true,
-                                       .high_inclusive = true}};
-        return true;
-    }
-    return false;
+    if (scan->method != SCAN_FULL || query->env->snapshot->hidden ||
+        !(join_keys_as_span(query, plan, scan->candidates_max, &keys) ||
+          join_keys_as_list(query, plan, scan->candidates_max, &keys)))
+        return plan;
+    Plan *copy = scope_new(query->scope, Plan);
+
+    *copy = *plan;
+    copy->scan.branches = (ScanBranches){0};
+    array_push(query->scope, &copy->scan.branches, keys);
+    for (uint32_t i = 0; i < scan->branches.count; i++)
+        array_push(query->scope, &copy->scan.branches, scan->branches.data[i]);
+    return copy;
 }
 
-/* The scan, or a copy that tries such a span before its own branches. */
-static const Plan *with_span(Query *query, const Plan *plan)
+/* As scan_seek. Under a policy, a tried index may have a value that fails. *out is then NULL, and
+   the filter of the table scan raises the error if a row gets there. */
+static Status seek(Query *query, const Plan *plan, KeyCursor **out)
 {
-    ScanBranch span;
+    if (plan->scan.method != SCAN_FULL || !plan->scan.is_protected)
+        return scan_seek(query, plan, out);
+    Status st = key_cursor_new(query->caller, plan, NULL, out);
 
-    if (!plan->scan.span_indexes || query->env->snapshot->hidden)
-        return plan;
-    for (const JoinFilter *filter = query->join_filters; filter; filter = filter->next) {
-        if (filter->scan != plan || !span_branch(query, filter, &span))
-            continue;
-        Plan *copy = scope_new(query->scope, Plan);
-        *copy = *plan;
-        copy->scan.branches = (ScanBranches){0};
-        span.group = UINT32_MAX;
-        array_push(query->scope, &copy->scan.branches, span);
-        for (uint32_t i = 0; i < plan->scan.branches.count; i++)
-            array_push(query->scope, &copy->scan.branches, plan->scan.branches.data[i]);
-        return copy;
-    }
-    return plan;
+    if (st == OK)
+        st = key_cursor_eval(*out, &(Batch){.rows_count = 1});
+    if (!eval_is_own_error(st))
+        return st == OK ? key_cursor_seek(*out, 0) : st;
+    error_clear(query->ctx);
+    *out = NULL;
+    return OK;
 }
 
 /* There is one morsel, so the calling thread reads it. */
@@ -96,16 +82,17 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
 {
     Status st = OK;
     IndexScan *self = (IndexScan *)source;
-    const Plan *plan = with_span(query, self->table->plan);
+    const Plan *plan = with_join_keys(query, self->table->plan);
 
     if (plan->scan.method != SCAN_FULL || plan->scan.branches.count)
-        TRY(scan_seek(query, plan, &self->cursor));
+        TRY(seek(query, plan, &self->cursor));
     if (self->cursor && key_cursor_overflowed(self->cursor))
         self->cursor = NULL;
     if (self->cursor == NULL)
         return scan_prepare_for(query, self->table, source, morsels);
     *morsels = 1;
     TRY(scan_filter_new(query->caller, self->table->plan, &self->filter));
+    TRY(rivals_new(query, self->table->plan, &self->rivals));
     if (self->filter == NULL && scan_uses_index(&self->table->plan->scan))
         TRY(skip_offset(query->caller, self));
 done:
@@ -120,6 +107,26 @@ static Status begin(Worker *worker, Source *source, uint32_t morsel, void **stat
     return self->cursor == NULL ? table->ops->begin(worker, table, morsel, state) : OK;
 }
 
+/* Of self->rows. */
+static Status fetch_and_filter(Worker *worker, IndexScan *self, Batch *out)
+{
+    Status st = OK;
+    const uint32_t *selected = NULL;
+
+    if (self->rivals)
+        rivals_drop_given(self->rivals, &self->rows);
+    if (self->rows.count == 0)
+        return OK;
+    TRY(key_cursor_fetch(self->cursor, worker->batch, self->table->snapshot, &self->rows, out));
+    scan_count_usage(worker->query, &self->table->plan->scan, 0, out->rows_count);
+    if (self->filter && out->rows_count)
+        TRY(filter_run(worker, self->filter, out, out, self->rivals ? &selected : NULL));
+    if (self->rivals)
+        TRY(rivals_note_given(self->rivals, &self->rows, selected, out->rows_count));
+done:
+    return st;
+}
+
 static Status next(Worker *worker, Source *source, void *state, Batch *out)
 {
     Status st = OK;
@@ -129,6 +136,8 @@ static Status next(Worker *worker, Source *source, void *state, Batch *out)
     if (self->cursor == NULL)
         return table->source.ops->next(worker, &table->source, state, out);
     for (out->rows_count = 0; out->rows_count == 0;) {
+        if (self->rivals)
+            TRY(rivals_try(self->rivals, self->read, &self->cursor, &self->filter));
         scope_reset(worker->batch);
         self->rows.count = 0;
         TRY(key_cursor_next(self->cursor, worker->batch,
@@ -137,10 +146,7 @@ static Status next(Worker *worker, Source *source, void *state, Batch *out)
         if (self->rows.count == 0)
             break;
         self->read += self->rows.count;
-        TRY(key_cursor_fetch(self->cursor, worker->batch, table->snapshot, &self->rows, out));
-        scan_count_usage(worker->query, &table->plan->scan, 0, out->rows_count);
-        if (self->filter && out->rows_count)
-            TRY(filter_run(worker, self->filter, out, out, NULL));
+        TRY(fetch_and_filter(worker, self, out));
     }
 done:
     return st;

@@ -65,8 +65,8 @@ static int compare_terms(const void *a, const void *b)
     return str_compare(*(const Str *)a, *(const Str *)b);
 }
 
-Status inverted_append_value(FuncCall *call, IndexWriter *index, uint32_t column,
-                             const Datum *value, Str row_key)
+static Status append_value(FuncCall *call, IndexWriter *index, uint32_t column, const Datum *value,
+                           Str row_key)
 {
     Status st = OK;
     StrBuf *out = &index->keys.bytes;
@@ -100,7 +100,7 @@ Status inverted_append_entries(RowWriter *writer, IndexWriter *index, Str row_ke
     for (uint32_t column = 0; column < index->index->columns_count; column++) {
         Datum value = datum_from_vector(index->values[column], row);
 
-        TRY(inverted_append_value(&call, index, column, &value, row_key));
+        TRY(append_value(&call, index, column, &value, row_key));
     }
     if (index->index->exclusion)
         TRY(exclusion_append_entry(&call, index, row_key, row));

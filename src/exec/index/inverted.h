@@ -18,9 +18,6 @@ KeyRange inverted_key_range(Scope *scope, Str prefix, const TermSearch *range);
 
 /* IndexWriter.keys holds, for each row, a packed list of keys and values in turn. */
 Status inverted_append_entries(RowWriter *writer, IndexWriter *index, Str row_key, uint32_t row);
-/* Appends those of one column's value. */
-Status inverted_append_value(FuncCall *call, IndexWriter *index, uint32_t column,
-                             const Datum *value, Str row_key);
 void packed_append(StrBuf *out, Str item);
 Str packed_next(Str *list);
 /* Replaces one row's entries; either list may be empty. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A sort by distance whose reader may want any number of rows, as row locks and WITH TIES do. Each
-// round sorts the candidates of a sweep for more rows than the one before, and skips those that
-// were given already. A round ends between two distances, so the order of ties does not matter.
-// See nearest.h.
+// A sort by distance whose reader may want any number of rows, as row locks and joins
+// do. Each round sorts the candidates of a sweep for more rows than the one before, and skips those
+// that were given already. A round ends between two distances, so the order of ties does not
+// matter. See nearest.h.
 #include "exec/demand/pace.h"
 #include "exec/demand/presorted.h"
 #include "exec/index/nearest.h"
@@ -11,6 +11,8 @@
 
 #define GROWTH         4
 #define SPARE_ROWS     4
+/* For a reader that does not tell how many it wants. */
+#define GUESSED_ROWS   12
 #define ROUND_ROWS_MAX 4096u
 #define ALL_ROWS       UINT64_MAX
 
@@ -49,8 +51,9 @@ static Plan *copy_with_count(Scope *scope, const Plan *plan, Expr *count)
 
 static Status begin_round(Worker *worker, Rounds *self)
 {
+    uint32_t asked = limit_batch_rows(worker, self->to, 0, ROUND_ROWS_MAX);
     uint64_t wanted =
-        GROWTH * self->given + limit_batch_rows(worker, self->to, 0, ROUND_ROWS_MAX) + SPARE_ROWS;
+        GROWTH * self->given + (asked < ROUND_ROWS_MAX ? asked : GUESSED_ROWS) + SPARE_ROWS;
     Datum count = {
         .type = sql_type(OID_INT8), .is_null = wanted > ROUND_ROWS_MAX, .int64 = (int64_t)wanted};
 
@@ -141,12 +144,9 @@ Status build_nearest_rounds(Query *query, const Plan *sort, Stage *to)
     *self = (Rounds){.source.ops = &ops,
                      .sort = sort,
                      .to = to,
-                     .base = query_new(query->ctx, query->scope, env, query, query->outer),
+                     .base = query_new_part(query, query->scope, env),
                      .distance = {.keys = sort->sort.keys, .count = 1},
                      .scope = scope_open(query->scope, "round")};
-    self->base->depth = query->depth;
-    self->base->counted = query->counted;
-    self->base->sharing = query->sharing;
     strbuf_init_in(&self->last, query->scope);
     strbuf_init_in(&self->key, query->scope);
     query->reads_tables = true;

@@ -13,6 +13,7 @@
 #include "catalog/table_layout.h"
 #include "exec/fast_paths.h"
 #include "exec/index/inverted.h"
+#include "exec/index/lost_entries.h"
 #include "exec/scan.h"
 #include "func/index/cells.h"
 #include "storage/format.h"
@@ -36,11 +37,13 @@
 /* A record is full with so many items or bytes. */
 #define RECORD_ITEMS      64u
 #define RECORD_BYTES      ((size_t)16 << 10)
-/* Of one transaction, whose locks hold up writers of the same keys. */
-#define STEP_ITEMS        128u
-#define STEP_BYTES        ((size_t)64 << 10)
+/* Of one transaction, whose locks hold up writers of the same keys. The more rows it has,
+   the more tombstones of a term are neighbours in the delta store. */
+#define STEP_ITEMS        1024u
+#define STEP_BYTES        ((size_t)512 << 10)
+static_assert(STEP_ITEMS + RECORD_ITEMS <= BATCH_ROWS_MAX, "a step's rows are read as one batch");
 /* A check holds about so many bytes of items at a time. */
-#define CHECK_BYTES       ((size_t)16 << 20)
+#define CHECK_BYTES ((size_t)16 << 20)
 
 bool index_may_defer(const Index *index)
 {
@@ -145,7 +148,8 @@ typedef struct Draft {
     const Index *index;
     StrBuf items;
     uint32_t count;
-    Str greatest; /* row key */
+    Str greatest;   /* row key */
+    size_t lost_at; /* in `items`, of the last one */
 } Draft;
 
 static Status draft_flush(Draft *self)
@@ -166,13 +170,21 @@ static Status draft_flush(Draft *self)
     return st;
 }
 
-/* `row_key` must last until the next flush. */
-static Status draft_add(Draft *self, Str row_key, Str lost)
+/* The caller then appends what the row has lost. `row_key` must last until the next flush. */
+static void draft_begin_item(Draft *self, Str row_key)
 {
     if (self->count++ == 0 || str_compare(row_key, self->greatest) > 0)
         self->greatest = row_key;
     bytes_put_str(&self->items, row_key);
-    bytes_put_str(&self->items, lost);
+    bytes_put_u32(&self->items, 0);
+    self->lost_at = self->items.len;
+}
+
+static Status draft_end_item(Draft *self)
+{
+    uint32_t length = (uint32_t)(self->items.len - self->lost_at);
+
+    memcpy(self->items.ptr + self->lost_at - sizeof length, &length, sizeof length);
     return self->count == RECORD_ITEMS || self->items.len >= RECORD_BYTES ? draft_flush(self) : OK;
 }
 
@@ -191,27 +203,24 @@ static Status recover_row_ids(RowWriter *writer)
 /* `fields` has room for the index's columns. */
 static Status add_deleted_row(Draft *draft, IndexWriter *index, Datum *fields, uint32_t row)
 {
-    Status st = OK;
     RowWriter *writer = draft->writer;
-    Worker *worker = writer->worker;
     Str row_key = byte_list_at(&writer->keys, row);
     uint32_t count = index->index->columns_count, nulls = 0;
     size_t bytes = 0;
-    StrView record;
 
     for (uint32_t i = 0; i < count; i++) {
         fields[i] = datum_from_vector(index->values[i], row);
         nulls += fields[i].is_null;
-        bytes += datum_payload(&fields[i]) ? datum_payload(&fields[i])->len : 0;
+        const StrView *payload = datum_payload(&fields[i]);
+        bytes += payload ? payload->len : 0;
     }
     if (nulls == count)
         return OK;
     if (bytes > VALUES_BYTES_MAX || row_key.len > ROW_KEY_BYTES_MAX)
         return delete_at_once(writer, index, row);
-    TRY(record_make(worker->ctx, worker->batch, fields, count, (Str){0}, &record));
-    TRY(draft_add(draft, row_key, strview_str(&record)));
-done:
-    return st;
+    draft_begin_item(draft, row_key);
+    record_append(&draft->items, fields, count);
+    return draft_end_item(draft);
 }
 
 Status pending_add(RowWriter *writer, IndexWriter *index, const Batch *rows)
@@ -250,25 +259,24 @@ Status pending_add_entries(RowWriter *writer, const Index *index, Str keys, Str 
 {
     Status st = OK;
     Draft draft = {.writer = writer, .index = index};
-    StrBuf terms = {0};
 
     *is_deferred = writer->plan && !txn_locks_late(writer->txn) && keys.len <= VALUES_BYTES_MAX &&
                    row_key.len <= ROW_KEY_BYTES_MAX && has_many(keys) &&
                    pending_is_wanted(writer, index);
     if (!*is_deferred)
         return OK;
-    strbuf_append_str(&terms, TERMS_MARK);
+    draft_begin_item(&draft, row_key);
+    strbuf_append_str(&draft.items, TERMS_MARK);
     while (keys.len) {
         Str entry = packed_next(&keys);
 
-        packed_append(&terms, str_make(entry.ptr, entry.len - row_key.len));
+        packed_append(&draft.items, str_make(entry.ptr, entry.len - row_key.len));
     }
     TRY(recover_row_ids(writer));
-    TRY(draft_add(&draft, row_key, strbuf_str(&terms)));
+    TRY(draft_end_item(&draft));
     TRY(draft_flush(&draft));
 done:
     strbuf_free(&draft.items);
-    strbuf_free(&terms);
     return st;
 }
 
@@ -316,13 +324,6 @@ typedef struct Item {
 typedef ARRAY(Item) ItemList;
 typedef ARRAY(Str) KeyList;
 
-typedef struct Candidate {
-    Str key;
-    bool is_live;
-} Candidate;
-
-typedef ARRAY(Candidate) CandidateList;
-
 static Status copy_data(Worker *worker, Str bytes, Str *out)
 {
     void *copy;
@@ -358,103 +359,87 @@ static bool is_empty(const KeyRange *range)
     return str_compare(range->low, range->high) >= 0;
 }
 
-static Status add_candidates(Worker *worker, Str entries, bool is_live, CandidateList *out)
-{
-    Status st = copy_data(worker, entries, &entries);
-
-    while (st == OK && entries.len) {
-        array_push(worker->batch, out, ((Candidate){packed_next(&entries), is_live}));
-        packed_next(&entries);
-    }
-    return st;
-}
-
-/* The entries of the rows that have the items' keys now. */
-static Status add_live_entries(IndexRows *rows, const Snapshot *snapshot, const ItemList *items,
-                               CandidateList *out)
+/* The rows that have the keys now, with their indexed values evaluated. */
+static Status read_live_rows(IndexRows *rows, const Snapshot *snapshot, const KeyList *keys,
+                             bool *found)
 {
     Status st = OK;
     Worker *worker = rows->writer.worker;
     const ScanSpec *scan = &rows->scan;
-    Str *keys = scope_new_array(worker->batch, Str, items->count);
-    uint32_t count = 0;
-    Batch live;
-
-    for (uint32_t i = 0; i < items->count; i++) {
-        if (count == 0 || !str_equal(keys[count - 1], items->data[i].row_key))
-            keys[count++] = items->data[i].row_key;
-    }
-    bool *found = scope_new_array(worker->batch, bool, count);
     RowCodec *codec =
         row_codec_new(worker->batch, scan->relation, scan->columns, scan->columns_count);
-    TRY(table_get_many(worker->ctx, worker->batch, snapshot, scan->relation, codec, keys, count,
-                       found, &live));
+    Batch live;
+
+    TRY(table_get_many(worker->ctx, worker->batch, snapshot, scan->relation, codec, keys->data,
+                       keys->count, found, &live));
     if (live.rows_count == 0)
         goto done;
-    scan_add_key_column(worker->batch, keys, found, count, &live);
+    scan_add_key_column(worker->batch, keys->data, found, keys->count, &live);
     live = index_rows_take(rows, &live);
-    TRY(index_entries(&rows->writer, &rows->index, &live, &rows->keys));
-    TRY(add_candidates(worker, strbuf_str(&rows->index.keys.bytes), true, out));
+    TRY(index_evaluate(&rows->writer, &rows->index, &live));
 done:
     return st;
 }
 
-static Status add_term_entries(Worker *worker, const Item *item, CandidateList *out)
+static Status add_live_terms(const IndexWriter *index, FuncCall *call, uint32_t row,
+                             LostEntries *out)
+{
+    Status st = OK;
+
+    for (uint32_t i = 0; index->present[row] && i < index->index->columns_count; i++) {
+        Datum value = datum_from_vector(index->values[i], row);
+        Terms terms = {0};
+
+        if (!value.is_null)
+            TRY(index->terms[i]->extract(call, &value, &terms));
+        TRY(lost_entries_keep_terms(out, i, &terms));
+    }
+done:
+    return st;
+}
+
+static Status add_listed_terms(Ctx *ctx, const Item *item, LostEntries *out)
 {
     Status st = OK;
     ByteReader terms = {.rest = item->lost};
-    void *key;
 
     bytes_take(&terms, TERMS_MARK.len);
-    while (terms.rest.len) {
-        Str term = bytes_take_str(&terms);
+    while (st == OK && terms.rest.len) {
+        Str head = bytes_take_str(&terms);
 
-        if (terms.bad)
-            TRY(malformed(worker->ctx));
-        TRY(scope_alloc_data(worker->ctx, worker->batch, term.len + item->row_key.len, &key));
-        memcpy(key, term.ptr, term.len);
-        memcpy((char *)key + term.len, item->row_key.ptr, item->row_key.len);
-        array_push(worker->batch, out, ((Candidate){{key, term.len + item->row_key.len}, false}));
+        st = terms.bad ? malformed(ctx) : lost_entries_add_head(out, head);
     }
-done:
     return st;
 }
 
-static Status add_value_entries(IndexRows *rows, const Item *item, CandidateList *out)
+static Status add_value_terms(const IndexWriter *index, FuncCall *call, const Item *item,
+                              LostEntries *out)
 {
     Status st = OK;
-    Worker *worker = rows->writer.worker;
-    IndexWriter *index = &rows->index;
-    FuncCall call =
-        inverted_call(worker->ctx, scope_open(worker->scope, "terms"), worker->query->env);
     uint32_t count;
-    Datum *fields = record_fields(call.scope, item->lost, &count);
+    Datum *fields = record_fields(call->scope, item->lost, &count);
 
     if (count != index->index->columns_count)
-        TRY(malformed(worker->ctx));
-    strbuf_clear(&index->keys.bytes);
+        return malformed(call->ctx);
     for (uint32_t i = 0; i < count; i++) {
         Datum value = fields[i];
+        Terms terms = {0};
 
-        if (value.type.oid == OID_NUMERIC &&
-            !value.is_null) /* a row value does not hold it scaled */
-            TRY(cast_datum(call.ctx, call.scope, &fields[i], index->index->columns[i].key.type,
+        if (value.is_null)
+            continue;
+        if (value.type.oid == OID_NUMERIC) /* a row value does not hold it scaled */
+            TRY(cast_datum(call->ctx, call->scope, &fields[i], index->index->columns[i].key.type,
                            false, NULL, &value));
-        TRY(inverted_append_value(&call, index, i, &value, item->row_key));
+        TRY(index->terms[i]->extract(call, &value, &terms));
+        TRY(lost_entries_add_terms(out, i, &terms));
     }
-    TRY(add_candidates(worker, strbuf_str(&index->keys.bytes), false, out));
 done:
-    scope_close(call.scope);
     return st;
 }
 
-/* Of equal keys, a live one comes first. */
-static int compare_candidates(const void *a, const void *b)
+static bool lists_terms(const Item *item)
 {
-    const Candidate *left = a, *right = b;
-    int order = str_compare(left->key, right->key);
-
-    return order ? order : right->is_live - left->is_live;
+    return str_equal(str_make(item->lost.ptr, MIN(item->lost.len, TERMS_MARK.len)), TERMS_MARK);
 }
 
 /* The keys of the items' stale entries, ascending, in the worker's batch scope. REQUIRES: the items
@@ -464,26 +449,35 @@ static Status find_stale_entries(IndexRows *rows, const Snapshot *snapshot, cons
 {
     Status st = OK;
     Worker *worker = rows->writer.worker;
-    CandidateList all = {0};
+    const Item *item = items->data, *end;
+    KeyList keys = {0};
 
     if (items->count == 0)
         return OK;
-    TRY(add_live_entries(rows, snapshot, items, &all));
-    for (uint32_t i = 0; i < items->count; i++) {
-        const Item *item = &items->data[i];
+    end = item + items->count;
+    for (const Item *at = item; at < end; at++) {
+        if (at == item || compare_items(at - 1, at) != 0)
+            array_push(worker->batch, &keys, at->row_key);
+    }
+    Scope *terms = scope_open(worker->scope, "terms");
+    bool *found = scope_new_array(worker->batch, bool, keys.count);
+    LostEntries *lost =
+        lost_entries_new(worker->ctx, worker->batch, rows->index.index->columns_count);
+    TRY(read_live_rows(rows, snapshot, &keys, found));
+    for (uint32_t i = 0, live_row = 0; i < keys.count; i++, scope_reset(terms)) {
+        FuncCall call = inverted_call(worker->ctx, terms, worker->query->env);
 
         TRY(ctx_check_cancel(worker->ctx));
-        if (str_equal(str_make(item->lost.ptr, MIN(item->lost.len, TERMS_MARK.len)), TERMS_MARK))
-            TRY(add_term_entries(worker, item, &all));
-        else
-            TRY(add_value_entries(rows, item, &all));
+        lost_entries_begin_row(lost, keys.data[i]);
+        if (found[i])
+            TRY(add_live_terms(&rows->index, &call, live_row++, lost));
+        for (; item < end && str_equal(item->row_key, keys.data[i]); item++)
+            TRY(lists_terms(item) ? add_listed_terms(worker->ctx, item, lost)
+                                  : add_value_terms(&rows->index, &call, item, lost));
     }
-    TRY(sort_array(worker->ctx, all.data, all.count, sizeof *all.data, compare_candidates));
-    for (uint32_t i = 0; i < all.count; i++) {
-        if (!all.data[i].is_live && (i == 0 || !str_equal(all.data[i].key, all.data[i - 1].key)))
-            array_push(worker->batch, out, all.data[i].key);
-    }
+    TRY(lost_entries_sort(lost, &out->data, &out->count));
 done:
+    scope_close(terms);
     return st;
 }
 

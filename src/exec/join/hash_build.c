@@ -3,6 +3,7 @@
 // Building: rows become tuples with their hash; those with a NULL key go apart, as they match
 // nothing, and are kept only where they still count (outer joins, NOT IN).
 #include "exec/demand/pace.h"
+#include "exec/join/build_side.h"
 #include "exec/join/hash_join.h"
 
 #include "base/scratch.h"
@@ -392,9 +393,13 @@ done:
 
 Status build_hash_join(Query *query, const Plan *plan, Stage *to)
 {
-    Stage *sink = hash_join_sink(query, plan);
-    Status st = build_plan(query, join_of(sink)->build_plan, sink);
+    Status st = build_side_choose(query, &plan);
 
+    if (st != OK)
+        return st;
+    Stage *sink = hash_join_sink(query, plan);
+
+    st = build_plan(query, join_of(sink)->build_plan, sink);
     return st == OK ? hash_join_add_probe(query, sink, to) : st;
 }
 

@@ -5,12 +5,14 @@
 #include "exec/join/look_ahead.h"
 
 #include "exec/row_store.h"
+#include "exec/scan.h"
 #include "storage/sharded/read_ahead.h"
 
 #define REHEARSALS_MAX 6u
 
 typedef struct Review {
     Worker *worker;
+    LookAhead *look_ahead;
     Status status;
     bool is_plain, is_far;
 } Review;
@@ -37,12 +39,27 @@ static void review_expr(void *arg, Expr **expr)
     expr_walk(*expr, review_node, arg);
 }
 
+static void note_relations(Review *review, const ScanPlan *scan)
+{
+    Scope *scope = review->worker->scope;
+    LookAhead *self = review->look_ahead;
+    const Table *table = scan->table;
+
+    if (!scan_uses_index(scan) || !scan->index_only)
+        array_push(scope, &self->relations, table->relation_id);
+    if (scan_uses_index(scan))
+        array_push(scope, &self->relations, scan->index->relation_id);
+    self->has_other_relations |= scan->branches.count || scan->terms;
+}
+
 static void review_scan(Review *review, const ScanPlan *scan)
 {
     Worker *worker = review->worker;
     RemoteRead request = {.snapshot = worker->query->env->snapshot,
                           .relation = scan->table->relation_id};
 
+    if (relation_is_sharded(request.relation))
+        note_relations(review, scan);
     if (relation_is_sharded(request.relation) && !review->is_far && review->status == OK)
         review->status =
             request.snapshot->remote->ops->is_far(worker->ctx, &request, &review->is_far);
@@ -75,6 +92,7 @@ static Status decide(Worker *worker, LookAhead *self, const Plan *plan)
 {
     const Snapshot *snapshot = worker->query->env->snapshot;
     Review review = {.worker = worker,
+                     .look_ahead = self,
                      .is_plain = snapshot && snapshot->remote && !read_ahead_serves(snapshot) &&
                                  !plan_is_volatile(plan)};
 
@@ -119,13 +137,20 @@ static Status open_window(Worker *worker, LookAhead *self, const NestedRun *run)
     Status st = OK;
     const ExecEnv *env = worker->query->env;
 
-    if (self->cache && read_ahead_misses(self->cache) > self->window_rows / 8)
+    CopyQuestion question = {.snapshot = env->snapshot,
+                             .relations = self->relations.data,
+                             .relations_count = self->relations.count};
+    bool is_copied = false;
+
+    if (!self->has_other_relations)
+        TRY(env->snapshot->remote->ops->has_copies(worker->ctx, &question, &is_copied));
+    if (!is_copied && self->cache && read_ahead_misses(self->cache) > self->window_rows / 8)
         self->rehearsals = MIN(self->rehearsals + 1, REHEARSALS_MAX);
     self->window_rows = read_ahead_next_window(self->window_rows);
     self->end_row = MIN(run->row->row + self->window_rows, run->row->batch->rows_count);
     scope_reset(self->scope);
     self->cache = read_ahead_new(self->scope, env->snapshot, env->work_mem);
-    for (uint32_t round = 0; round < self->rehearsals; round++) {
+    for (uint32_t round = 0; !is_copied && round < self->rehearsals; round++) {
         TRY(rehearse(worker, self, *run));
         if (read_ahead_misses(self->cache) == 0)
             break;

@@ -2,7 +2,8 @@
 //
 // A correlated subquery over sharded tables would take a round trip or more for each outer row.
 // Instead it is rehearsed for the next rows, whose reads are then fetched together
-// (storage/sharded/read_ahead.h). Belongs to one worker.
+// (storage/sharded/read_ahead.h). Rehearsals end once the coordinator has copies of those tables
+// (shard/coord/piece_copies.h). Belongs to one worker.
 #ifndef DBASPOT_EXEC_JOIN_LOOK_AHEAD_H
 #define DBASPOT_EXEC_JOIN_LOOK_AHEAD_H
 
@@ -15,7 +16,9 @@ typedef struct LookAhead {
     struct ReadAhead *cache; /* for the rows before `end_row`; NULL: none */
     ExecEnv *env;
     uint32_t end_row, window_rows;
-    uint32_t rehearsals; /* more than one if some reads depend on others */
+    ARRAY(RelationId) relations; /* the sharded tables and indexes that the plan reads */
+    bool has_other_relations;    /* it reads further indexes */
+    uint32_t rehearsals;         /* more than one if some reads depend on others */
 } LookAhead;
 
 /* Before each run, for the rows of a batch in order from the first. Sets the run's `env`. */

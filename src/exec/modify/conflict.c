@@ -4,19 +4,26 @@
 // then it is left out, or that one is locked, read and updated. If the row in the way is newer
 // than the snapshot, READ COMMITTED takes the row's turn again at a newer one; other levels fail.
 // On shards each turn takes a round trip, so a batch is first tried as if all its rows were new. If
-// some are not, it is split by what the snapshot shows, and both parts are tried at once.
+// some are not, it is split by what the snapshot shows, and both parts are tried at once. If that
+// fails too, the same is done with narrower spans of the batch.
+// Elsewhere the rows that a batch meets are read and updated together, if their order cannot
+// matter.
 #include "base/map.h"
 #include "catalog/row_stamp.h"
+#include "exec/eval/own_error.h"
+#include "exec/fast_paths.h"
 #include "exec/modify/conflict_match.h"
 #include "exec/modify/modify_int.h"
 #include "exec/modify/row_shards.h"
+#include "exec/modify/try_window.h"
 #include "sql/plan/recheck.h"
 #include "txn/delegated.h"
 #include "txn/frame.h"
 #include "txn/rows/row_lock.h"
 #include "txn/writer_id.h"
 
-#define SEEN_SLOT_BYTES 64
+#define SEEN_SLOT_BYTES   64
+#define TOGETHER_ROWS_MIN 8
 
 struct Conflict {
     RowWriter *writer;
@@ -31,6 +38,7 @@ struct Conflict {
     RowLock mode;
     bool is_stale;     /* the turn has met a newer row before it changed anything */
     bool expects_rows; /* the last batch that was tried at once had conflicts */
+    TryWindow window;
 };
 
 static Status compile_update(Conflict *self)
@@ -171,38 +179,35 @@ done:
     return st;
 }
 
-/* Whether a routine that the statement has called has written the row. */
-static Status is_written_inside(const Conflict *self, Str key, bool *out)
+static bool may_run_routines(const RowWriter *writer)
 {
-    Status st = OK;
+    const RowWriter *root = writer->routed_by && !writer->triggers ? writer->routed_by : writer;
+
+    return modify_runs_routines(writer->worker->query, root->plan);
+}
+
+/* Whether a routine that the statement has called, or another part of its WITH, has written any of
+   the rows. */
+static Status is_written_inside(const Conflict *self, const Str *keys, uint32_t count, bool *out)
+{
     Worker *worker = self->writer->worker;
-    const Snapshot *written = query_written(worker->query), *before = worker->query->env->snapshot;
-    RelationId relation = self->writer->table->relation_id;
-    Snapshot without = *written;
-    Str now, then;
-    bool found;
+    const ExecEnv *env = worker->query->env;
 
     *out = false;
-    if (!query_runs_routines(worker->query))
+    if (count == 0 || !env->written || !(env->has_parts || may_run_routines(self->writer)))
         return OK;
-    without.own_mark = before->own ? before->own_mark : TXN_BEGINNING.writes;
-    TRY(table_get(worker->ctx, worker->batch, written, relation, key, &now, &found));
-    now = str_copy(worker->batch, found ? now : STR(""));
-    TRY(table_get(worker->ctx, worker->batch, &without, relation, key, &then, &found));
-    *out = !str_equal(now, found ? then : STR(""));
-done:
+    bool *is_written = scope_new_array(worker->batch, bool, count);
+    Status st =
+        row_shards_rewritten(worker, self->writer->table->relation_id,
+                             key_batch(worker->batch, keys, count).columns, count, is_written);
+
+    for (uint32_t i = 0; i < count; i++)
+        *out |= is_written[i];
     return st;
 }
 
-/* A row that was only locked, because WHERE or a trigger skipped it, may be met again. */
-static Status check_untouched(Conflict *self, Str key)
+static Status refuse_second_time(Ctx *ctx)
 {
-    Ctx *ctx = self->writer->worker->ctx;
-    bool is_touched = strmap_get(self->seen, key) != NULL;
-    Status st = is_touched ? OK : is_written_inside(self, key, &is_touched);
-
-    if (st != OK || !is_touched)
-        return st;
     error_raise(ctx, E_CARDINALITY_VIOLATION,
                 "ON CONFLICT DO UPDATE command cannot affect row a second time");
     error_hint(ctx, "Ensure that no rows proposed for insertion within the same command have "
@@ -210,14 +215,23 @@ static Status check_untouched(Conflict *self, Str key)
     return E_CARDINALITY_VIOLATION;
 }
 
-/* `rows` are the new rows; an update of the primary key has moved them. */
+/* A row that was only locked, because WHERE or a trigger skipped it, may be met again. */
+static Status check_untouched(Conflict *self, Str key)
+{
+    bool is_touched = strmap_get(self->seen, key) != NULL;
+    Status st = is_touched ? OK : is_written_inside(self, &key, 1, &is_touched);
+
+    return st == OK && is_touched ? refuse_second_time(self->writer->worker->ctx) : st;
+}
+
+/* `rows` are the new rows; an update of the primary key or the shard key has moved them. */
 static Status mark_updated(Conflict *self, const Vector *keys, const Batch *rows)
 {
     Status st = OK;
     RowWriter *writer = self->writer;
-    bool has_moved = writer->key_touched && writer->table->key_columns_count > 0;
+    bool has_moved = writer->key_touched;
 
-    if (has_moved)
+    if (has_moved && writer->table->key_columns_count > 0) /* row ids are as the update left them */
         TRY(row_writer_encode_keys(writer, rows));
     for (uint32_t i = 0; i < rows->rows_count; i++)
         TRY(mark_touched(self, has_moved ? byte_list_at(&writer->keys, i)
@@ -275,7 +289,8 @@ done:
 /* Existing rows, and the proposed ones that have met them. */
 typedef struct Meetings {
     Batch existing, keys, excluded;
-    uint32_t *at; /* positions of the proposed rows in their batch */
+    uint32_t *at;             /* positions of the proposed rows in their batch */
+    const bool *is_met_again; /* by such a position: a later row meets the same; may be NULL */
 } Meetings;
 
 /* What the expressions of DO UPDATE see. */
@@ -331,6 +346,10 @@ static Status update_existing(Conflict *self, Meetings *met, uint64_t *written)
         TRY(apply_where(self, met));
     if (existing->rows_count == 0)
         goto done;
+    for (uint32_t i = 0; met->is_met_again && i < existing->rows_count; i++) {
+        if (met->is_met_again[met->at[i]])
+            return refuse_second_time(worker->ctx);
+    }
     Batch in = both_rows(self, met), row = {in.rows_count, 2 * columns + 1, update};
     TRY(compute_row(self, &in, update));
     memcpy(update + columns, existing->columns, columns * sizeof *update);
@@ -433,17 +452,28 @@ static Status insert_row(Conflict *self, const Batch *row, uint64_t *written)
 
 // --- a batch at once ----------------------------------------------------------------------------
 
-/* Whether DO UPDATE would meet a row twice, which only its turns can decide. */
-static bool meets_twice(const Conflict *self, const ConflictMatches *matches)
+/* False if the turns must decide, because DO UPDATE would meet a row that the statement has
+   written. So must they if it meets one twice, unless `is_met_again` is given to mark the earlier
+   meetings. */
+static Status meets_untouched(const Conflict *self, const ConflictMatches *matches,
+                              bool *is_met_again, bool *out)
 {
     StrMap *met = strmap_new(self->writer->worker->batch);
+    bool is_written;
 
-    for (uint32_t i = 0; i < matches->met_count; i++) {
-        if (strmap_get(self->seen, matches->keys[i]) || strmap_get(met, matches->keys[i]))
-            return true;
+    *out = false;
+    for (uint32_t i = matches->met_count; i-- > 0;) {
+        bool is_repeated = strmap_get(met, matches->keys[i]) != NULL;
+
+        if (strmap_get(self->seen, matches->keys[i]) || (is_repeated && !is_met_again))
+            return OK;
+        if (is_repeated)
+            is_met_again[matches->met_at[i]] = true;
         strmap_put(met, matches->keys[i], met);
     }
-    return false;
+    Status st = is_written_inside(self, matches->keys, matches->met_count, &is_written);
+    *out = !is_written;
+    return st;
 }
 
 /* RETURNING has the order of the proposed rows. parts[i] has the rows at positions at[i]. */
@@ -496,36 +526,43 @@ done:
 }
 
 /* *is_done false: nothing has happened. */
-static Status try_split(Conflict *self, const Index *index, const Batch *rows, uint64_t *written,
-                        bool *is_done)
+static Status try_split(Conflict *self, const Batch *rows, uint64_t *written, bool *is_done)
 {
-    Status st = OK;
     RowWriter *writer = self->writer;
     Scope *scope = writer->worker->batch;
-    ShardClaims claims = {.mode = self->mode};
+    bool uses_keys = conflict_match_uses_keys_only(writer), *is_met_again = NULL;
     Meetings met = {0};
     ConflictMatches matches;
     Batch fresh;
+    Status st = conflict_match(writer, rows, self->codec, &matches);
 
-    TRY(conflict_match(writer, index, rows, &matches));
-    self->expects_rows = matches.met_count > 0;
-    if (self->plan->do_update)
-        *is_done = !meets_twice(self, &matches);
-    else
-        TRY(row_shards_are_stable(writer, matches.keys, matches.met_count, is_done));
+    if (eval_is_own_error(st)) { /* it is raised again in the row's turn, if that gets so far */
+        error_clear(writer->worker->ctx);
+        return OK;
+    }
+    TRY(st);
+    ShardClaims claims = {matches.keys, matches.met_count, self->mode};
+    self->expects_rows = matches.new_count < rows->rows_count;
+    if (self->plan->do_update) {
+        if (uses_keys && self->mode == ROW_NO_KEY_UPDATE) /* an updated row is still in the way */
+            is_met_again = scope_new_array(scope, bool, rows->rows_count);
+        TRY(meets_untouched(self, &matches, is_met_again, is_done));
+    } else {
+        claims.mode = uses_keys ? ROW_KEY_SHARE : ROW_SHARE;
+        TRY(row_shards_are_stable(writer, &claims, is_done));
+        claims.count = 0;
+    }
     if (!*is_done)
         goto done;
-    claims.keys = matches.keys;
-    claims.count = self->plan->do_update ? matches.met_count : 0;
     batch_slice(&fresh, scope, rows, matches.new_at, matches.new_count);
     TRY(row_writer_try_insert_all(writer, &fresh, &claims, is_done));
     if (*is_done && claims.count) {
-        met = (Meetings){.keys = key_batch(scope, matches.keys, claims.count),
+        met = (Meetings){.existing = matches.existing,
+                         .keys = key_batch(scope, matches.keys, claims.count),
                          .at = memcpy(scope_new_array(scope, uint32_t, claims.count),
-                                      matches.met_at, claims.count * sizeof *met.at)};
+                                      matches.met_at, claims.count * sizeof *met.at),
+                         .is_met_again = is_met_again};
         batch_slice(&met.excluded, scope, rows, matches.met_at, claims.count);
-        TRY(row_decode(writer->worker->ctx, scope, self->codec, matches.rows, claims.count,
-                       &met.existing));
     }
     if (*is_done)
         TRY(finish_split(self, &fresh, matches.new_at, &met, written));
@@ -534,30 +571,114 @@ done:
 }
 
 /* Triggers, routines and volatile functions could notice that the rows are not taken in order. */
-static const Index *splitting_index(const Conflict *self)
+static bool may_split(const Conflict *self)
 {
     const RowWriter *writer = self->writer;
     const Query *query = writer->worker->query;
     bool has_triggers = writer->triggers || (writer->root && writer->root->triggers);
 
-    if (self->plan->do_update && (has_triggers || query->row_by_row || query_runs_routines(query)))
-        return NULL;
-    return conflict_match_index(writer);
+    return !self->plan->do_update ||
+           !(has_triggers || query->row_by_row || may_run_routines(writer));
 }
 
 /* *is_done false: nothing has happened. */
 static Status try_batch(Conflict *self, const Batch *rows, uint64_t *written, bool *is_done)
 {
     Status st = OK;
-    const Index *index = splitting_index(self);
 
     *is_done = false;
     if (!self->expects_rows)
         TRY(row_writer_try_insert_all(self->writer, rows, &(ShardClaims){0}, is_done));
     if (*is_done)
         TRY(note_inserted(self, rows, written));
-    else if (index)
-        TRY(try_split(self, index, rows, written, is_done));
+    else if (may_split(self))
+        TRY(try_split(self, rows, written, is_done));
+done:
+    return st;
+}
+
+/* The rows have been checked, and no BEFORE trigger fires for them. */
+static Status insert_in_spans(Conflict *self, const Batch *rows, uint64_t *written)
+{
+    Status st = OK;
+    Worker *worker = self->writer->worker;
+    Scope *batch_scope = worker->batch;
+    Batch part;
+
+    worker->batch = scope_open(batch_scope, "span of rows");
+    for (uint32_t at = 0; at < rows->rows_count; scope_reset(worker->batch)) {
+        TrySpan span = try_window_next(&self->window, rows->rows_count - at);
+        bool is_done = true;
+
+        TRY(ctx_check_cancel(worker->ctx));
+        if (span.is_tried) {
+            batch_range(&part, worker->batch, rows, at, span.count);
+            TRY(try_batch(self, &part, written, &is_done));
+            try_window_note(&self->window, span, is_done);
+        }
+        for (uint32_t i = 0; !span.is_tried && i < span.count; i++) {
+            batch_range(&part, worker->batch, rows, at + i, 1);
+            TRY(insert_row(self, &part, written));
+        }
+        at += is_done ? span.count : 0;
+    }
+done:
+    scope_close(worker->batch);
+    worker->batch = batch_scope;
+    return st;
+}
+
+/* Whether updates may wait until the batch's new rows are in. They must change no unique key. Above
+   READ COMMITTED, looking for a row first would add conflicts that an insert lacks. */
+static bool may_defer(const Conflict *self, const Batch *rows)
+{
+    const RowWriter *writer = self->writer;
+
+    return rows->rows_count >= TOGETHER_ROWS_MIN && self->plan->do_update &&
+           self->mode == ROW_NO_KEY_UPDATE && !self->returning &&
+           !relation_is_sharded(writer->table->relation_id) &&
+           txn_isolation(writer->txn) == ISOLATION_READ_COMMITTED &&
+           query_has_fast_paths(writer->worker->query) && row_writer_has_plain_indexes(writer) &&
+           may_split(self);
+}
+
+/* Locks the rows in the order of their turns. New rows take theirs, and so does one whose existing
+   row has changed since the snapshot. The others are updated at the end. */
+static Status update_together(Conflict *self, const Batch *rows, ConflictMatches *matches,
+                              uint64_t *written)
+{
+    Status st = OK;
+    RowWriter *writer = self->writer;
+    Worker *worker = writer->worker;
+    uint32_t *claimed = scope_new_array(worker->batch, uint32_t, rows->rows_count), count = 0;
+    Meetings met = {.at = matches->met_at};
+    Batch row;
+
+    for (uint32_t i = 0, next = 0; i < rows->rows_count; i++) {
+        TxnVerdict verdict = TXN_RETRY;
+
+        if (next < matches->met_count && matches->met_at[next] == i)
+            TRY(txn_claim_row(worker->ctx, writer->txn, writer->table->relation_id,
+                              matches->keys[next++], self->mode, &verdict));
+        if (verdict == TXN_RETRY) {
+            batch_range(&row, worker->batch, rows, i, 1);
+            TRY(insert_row(self, &row, written));
+            continue;
+        }
+        TRY(verdict_status(verdict));
+        met.at[count] = i;
+        matches->keys[count] = matches->keys[next - 1];
+        claimed[count++] = next - 1;
+    }
+    if (count == 0)
+        goto done;
+    met.keys = key_batch(worker->batch, matches->keys, count);
+    batch_slice(&met.existing, worker->batch, &matches->existing, claimed, count);
+    batch_slice(
+        &met.excluded, worker->batch, rows,
+        memcpy(scope_new_array(worker->batch, uint32_t, count), met.at, count * sizeof *met.at),
+        count);
+    TRY(update_existing(self, &met, written));
 done:
     return st;
 }
@@ -566,24 +687,29 @@ Status conflict_insert(Conflict *self, const Batch *rows, uint64_t *written)
 {
     Status st = OK;
     RowWriter *writer = self->writer;
-    bool is_tried =
-        row_shards_may_try(writer, rows) && !row_writer_has_before(writer, MODIFY_INSERT);
-    bool is_done;
+    bool is_tried = row_shards_may_try(writer, rows) && conflict_match_is_possible(writer) &&
+                    !row_writer_has_before(writer, MODIFY_INSERT);
+    bool defers = may_defer(self, rows), is_checked = is_tried || defers, is_untouched;
+    ConflictMatches matches;
     Batch row;
 
     *written = 0;
-    if (is_tried) {
+    if (is_checked)
         TRY(row_writer_check(writer, rows, POLICY_INSERTED_ROW));
-        TRY(try_batch(self, rows, written, &is_done));
-        if (is_done)
-            goto done;
+    if (is_tried)
+        return insert_in_spans(self, rows, written);
+    if (defers) {
+        TRY(conflict_match(writer, rows, self->codec, &matches));
+        TRY(meets_untouched(self, &matches, NULL, &is_untouched));
+        if (is_untouched)
+            return update_together(self, rows, &matches, written);
     }
     for (uint32_t i = 0; i < rows->rows_count; i++) {
         batch_range(&row, writer->worker->batch, rows, i, 1);
         TRY(row_writer_before(writer, MODIFY_INSERT, &row));
         if (row.rows_count == 0)
             continue;
-        if (!is_tried)
+        if (!is_checked)
             TRY(row_writer_check(writer, &row, POLICY_INSERTED_ROW));
         TRY(insert_row(self, &row, written));
     }

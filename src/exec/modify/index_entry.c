@@ -9,6 +9,7 @@
 #include "catalog/types/collation.h"
 #include "exec/index/exclusion.h"
 #include "sql/deparse.h"
+#include "txn/delegated.h"
 #include "txn/quota.h"
 #include "txn/rows/row_lock.h"
 
@@ -168,6 +169,41 @@ static Status await_entry_row(RowWriter *writer, RelationId relation, Str key)
     return st;
 }
 
+static Status await_sharded_row(RowWriter *writer, RelationId relation, Str key)
+{
+    Worker *worker = writer->worker;
+    KeyPlace row = {.relation = writer->table->relation_id};
+    const Snapshot *newest;
+    Snapshot outer;
+    bool found;
+
+    Status st = txn_exact_consequence_begin(worker->ctx, writer->txn, true, &outer, &newest);
+    if (st != OK)
+        return st;
+    st = table_get(worker->ctx, worker->batch, newest, relation, key, &row.key, &found);
+    txn_consequence_end(writer->txn, &outer);
+    return st == OK && found ? txn_await_sharded_writers(worker->ctx, writer->txn, &row) : st;
+}
+
+/* Only a duplicate pays for the round trips. DO UPDATE spares them, since it locks that row next.
+ */
+static Status put_sharded(RowWriter *writer, RelationId relation, Str key, Str value, bool *exists)
+{
+    Status st = OK;
+    Ctx *ctx = writer->worker->ctx;
+    const ModifyPlan *plan = writer->plan;
+    TxnVerdict verdict;
+
+    TRY(txn_insert(ctx, writer->txn, relation, key, value, exists, &verdict));
+    if (*exists && plan && !(plan->conflict && plan->conflict->do_update)) {
+        TRY(await_sharded_row(writer, relation, key));
+        TRY(txn_insert(ctx, writer->txn, relation, key, value, exists, &verdict));
+    }
+    st = verdict_status(verdict);
+done:
+    return st;
+}
+
 Status index_put(RowWriter *writer, const IndexWriter *index, Str key, Str value, bool *exists)
 {
     Status st = OK;
@@ -178,7 +214,9 @@ Status index_put(RowWriter *writer, const IndexWriter *index, Str key, Str value
     *exists = false;
     if (!index->index->unique)
         return txn_put_unlocked(ctx, writer->txn, relation, key, value);
-    bool awaits = writer->plan && !relation_is_sharded(relation);
+    if (relation_is_sharded(relation))
+        return put_sharded(writer, relation, key, value, exists);
+    bool awaits = writer->plan != NULL;
     /* For SERIALIZABLE, meeting a duplicate is a read, so only the final answer may be asked for.
      */
     bool asks_once = txn_isolation(writer->txn) == ISOLATION_SERIALIZABLE;

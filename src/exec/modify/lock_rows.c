@@ -3,11 +3,14 @@
 // SELECT … FOR UPDATE and its like: each row that passes is locked under its key, in order, in the
 // calling thread; a row that another transaction holds is skipped where SKIP LOCKED says so. A row
 // that has changed is rechecked. Without a recheck in the plan, the statement runs again instead.
-// Sharded rows are first tried a batch at a time, since each would take a round trip.
+// Sharded rows are first tried many at a time, since each would take a round trip. Below a LIMIT,
+// those are as many as it still needs.
 #include "exec/builders.h"
+#include "exec/demand/pace.h"
 #include "exec/limit.h"
 #include "exec/modify/recheck.h"
 #include "exec/modify/row_shards.h"
+#include "exec/modify/try_window.h"
 
 typedef struct LockStage {
     Stage stage;
@@ -17,6 +20,7 @@ typedef struct LockStage {
     RowWait wait;
     const Worker *worker; /* the calling thread */
     Rechecker *rechecker;
+    TryWindow window;
 } LockStage;
 
 /* Whether the transaction has itself written any of the rows since the query's snapshot, as it may
@@ -49,7 +53,24 @@ done:
     return st;
 }
 
-/* Locks the whole batch if all its rows are sharded, unlocked and unchanged; else none. */
+/* False if a row of the batch must be locked in an unsharded table. */
+static bool are_sharded(const LockStage *self, const Batch *in)
+{
+    for (uint32_t i = 0; i < self->plan->lock_rows.count; i++) {
+        const Vector *v = &in->columns[self->slots[i]];
+
+        for (uint32_t row = 0; row < in->rows_count; row++) {
+            if (vector_is_null(v, row))
+                continue;
+            Str key = strview_str(&vector_at(v, StrView, row));
+            if (!relation_is_sharded(rechecker_place(self->rechecker, i, key).relation))
+                return false;
+        }
+    }
+    return true;
+}
+
+/* Locks all these sharded rows if they are unlocked and unchanged; else none. */
 static Status try_all(Worker *worker, const LockStage *self, const Batch *in, bool *is_done)
 {
     Status st = OK;
@@ -69,8 +90,6 @@ static Status try_all(Worker *worker, const LockStage *self, const Batch *in, bo
                 continue;
             KeyPlace place =
                 rechecker_place(self->rechecker, i, strview_str(&vector_at(v, StrView, row)));
-            if (!relation_is_sharded(place.relation))
-                return OK;
             keys[count] = place.key;
             requests[count++] = (RowRequest){.place = place, .mode = plan->lock_rows.mode};
         }
@@ -139,23 +158,14 @@ static Status emit_some(Worker *worker, const LockStage *self, const Batch *in,
     return emit(worker, self, out);
 }
 
-static Status lock_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
+static Status lock_each(Worker *worker, const LockStage *self, const Batch *in)
 {
     Status st = OK;
-    LockStage *self = (LockStage *)stage;
     uint32_t *rows = scope_new_array(worker->batch, uint32_t, in->rows_count), count = 0;
     _Atomic bool *stop = &worker->pipeline->stop;
     RowState found;
     Batch changed;
-    bool is_done = false;
 
-    if (!self->one_by_one && in->rows_count >= TRIED_ROWS_MIN &&
-        txn_can_shard(worker->query->env->txn))
-        TRY(try_all(worker, self, in, &is_done));
-    if (is_done)
-        return emit(worker, self, *in);
-    if (self->one_by_one && limit_is_zero(stage->next))
-        atomic_store_explicit(stop, true, memory_order_relaxed);
     for (uint32_t row = 0; row < in->rows_count; row++) {
         if (self->one_by_one && atomic_load_explicit(stop, memory_order_relaxed))
             break;
@@ -181,6 +191,53 @@ static Status lock_push(Worker *worker, Stage *stage, void *state UNUSED, const 
     TRY(emit_some(worker, self, in, rows, count));
 done:
     return st;
+}
+
+/* How many of the next rows would be locked if each were passed on before the next. */
+static uint32_t rows_needed(const Worker *worker, const LockStage *self, uint32_t rows_left)
+{
+    const Stage *next = self->stage.next;
+
+    if (!self->one_by_one)
+        return rows_left;
+    uint64_t needed = MIN(limit_rows_needed(next), pace_rows(worker->query, next));
+    return (uint32_t)MIN(MAX(needed, 1), rows_left);
+}
+
+static Status lock_in_spans(Worker *worker, LockStage *self, const Batch *in)
+{
+    Status st = OK;
+    Batch part;
+
+    for (uint32_t at = 0; at < in->rows_count && !(self->one_by_one && worker->pipeline->stop);) {
+        TrySpan span =
+            try_window_next(&self->window, rows_needed(worker, self, in->rows_count - at));
+        bool is_done = true;
+
+        batch_range(&part, worker->batch, in, at, span.count);
+        if (span.is_tried) {
+            TRY(try_all(worker, self, &part, &is_done));
+            try_window_note(&self->window, span, is_done);
+        }
+        if (!is_done)
+            continue;
+        TRY(span.is_tried ? emit(worker, self, part) : lock_each(worker, self, &part));
+        at += span.count;
+    }
+done:
+    return st;
+}
+
+static Status lock_push(Worker *worker, Stage *stage, void *state UNUSED, const Batch *in)
+{
+    LockStage *self = (LockStage *)stage;
+
+    if (self->one_by_one && limit_is_zero(stage->next))
+        atomic_store_explicit(&worker->pipeline->stop, true, memory_order_relaxed);
+    if (in->rows_count >= TRIED_ROWS_MIN && txn_can_shard(worker->query->env->txn) &&
+        are_sharded(self, in))
+        return lock_in_spans(worker, self, in);
+    return lock_each(worker, self, in);
 }
 
 static const StageOps lock_ops = {.name = "lock rows", .push = lock_push};

@@ -115,7 +115,8 @@ static Status merge_open(Worker *worker, Stage *stage, void **out)
     }
     if (plan->has_returning)
         TRY(returning_new(worker, node, ((MergeStage *)stage)->returned, &state->returning));
-    state->claims = row_claims_new(worker, node, &(ClaimSink){write_runs, state, state->writers});
+    state->claims = row_claims_new(
+        worker, node, &(ClaimSink){write_runs, state, state->writers, .may_repeat = false});
     *out = state;
 done:
     return st;

@@ -143,6 +143,12 @@ Status keys_first_seen(Worker *worker, AggTable *seen, const Vector *keys, uint3
     return agg_table_add_new(worker->ctx, seen, &batch, fresh, count);
 }
 
+bool modify_runs_routines(const Query *query, const ModifyPlan *plan)
+{
+    return query_runs_routines(query) &&
+           (query->row_by_row || !plan->routing || !plan->routing->expects_no_routines);
+}
+
 // --- the stage ----------------------------------------------------------------------------------
 
 Status rows_drop_rewritten(Worker *worker, const ModifyPlan *plan, Batch *rows)
@@ -221,7 +227,8 @@ static Status modify_open(Worker *worker, Stage *stage, void **out)
     if (self->joins)
         state->seen = agg_table_new(worker->scope, &bytea, 1, 0);
     state->claims =
-        row_claims_new(worker, self->plan, &(ClaimSink){write_once, state, &state->writer});
+        row_claims_new(worker, self->plan,
+                       &(ClaimSink){write_once, state, &state->writer, .may_repeat = !self->joins});
     *out = state;
 done:
     return st;
@@ -359,10 +366,12 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
     query_add_step(query, modify_prepare, &self->stage);
     /* A routine sees the rows written before its call; the statement itself does not. */
     bool may_hold_rows = !query_runs_routines(query);
+    /* Otherwise VALUES would hand over its rows one by one. */
+    bool gathers_rows = !may_hold_rows && !modify_runs_routines(query, modify);
     bool hides_writes = query_written(query) != query->env->snapshot;
     if (may_hold_rows && hides_writes && wants_feed(plan)) {
         TRY(build_feed(query, child, &self->feed, entry));
-    } else if (may_hold_rows && !needs_no_buffer(child)) {
+    } else if (gathers_rows || (may_hold_rows && !needs_no_buffer(child))) {
         RowStore *buffer = store_of(query, child);
         TRY(build_plan(query, child, store_stage_new(query, buffer)));
         pipeline_add(query, store_source_new(query, store_ref(query, buffer)), entry);

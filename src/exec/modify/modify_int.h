@@ -44,6 +44,8 @@ bool row_writer_has_before(const RowWriter *writer, ModifyKind kind);
 Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row);
 Status row_writer_after(RowWriter *writer, ModifyKind kind, const Batch *rows);
 
+/* As query_runs_routines, but false if the statement has none and only binds partitions late. */
+bool modify_runs_routines(const Query *query, const ModifyPlan *plan);
 /* Drops the rows that another part of the statement has written since the snapshot. */
 Status rows_drop_rewritten(Worker *worker, const ModifyPlan *plan, Batch *rows);
 

@@ -14,6 +14,7 @@ typedef struct LockedTable {
     bool is_partitioned;
     RowState state; /* of the row at hand */
     KeyPlace place;
+    Str sent;     /* its newest version, if that came with the lock */
     Batch newest; /* the table's columns, the key and the stamp, if the row has changed */
 } LockedTable;
 
@@ -61,6 +62,7 @@ Status rechecker_lock(Rechecker *self, uint32_t table, RowRequest *request, RowS
 
     self->tables[table].state = st == OK ? *out : ROW_CURRENT;
     self->tables[table].place = request->place;
+    self->tables[table].sent = request->newest;
     return st;
 }
 
@@ -118,8 +120,8 @@ static Status read_newest(Worker *worker, LockedTable *locked)
     const Table *table = locked->table, *leaf = find_leaf(worker, table, locked->place.relation);
     uint32_t *positions = scope_new_array(worker->batch, uint32_t, table->columns_count + 1);
     Snapshot snapshot;
-    bool found;
-    Str row;
+    bool found = true;
+    Str row = locked->sent;
 
     ASSERT(leaf != NULL);
     for (uint32_t i = 0; i < table->columns_count; i++) {
@@ -130,8 +132,9 @@ static Status read_newest(Worker *worker, LockedTable *locked)
     RowCodec *codec = row_codec_new(worker->batch, &leaf->relation, positions,
                                     table->columns_count + table_has_stamps(leaf));
     txn_newest_open(worker->query->env->txn, &snapshot);
-    TRY(table_get(worker->ctx, worker->batch, &snapshot, leaf->relation_id, locked->place.key, &row,
-                  &found));
+    if (!row.ptr)
+        TRY(table_get(worker->ctx, worker->batch, &snapshot, leaf->relation_id, locked->place.key,
+                      &row, &found));
     if (!found) {
         locked->state = ROW_GONE;
         goto done;

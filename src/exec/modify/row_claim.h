@@ -14,6 +14,7 @@ typedef struct ClaimSink {
     Status (*write)(Worker *worker, void *arg, const Batch *rows);
     void *arg;
     RowWriter **writers; /* by clause of MERGE, else one */
+    bool may_repeat;     /* `write` remembers nothing of rows that it has failed to write */
 } ClaimSink;
 
 /* NULL if the rows are to be locked as they are written, or later. */

@@ -4,6 +4,7 @@
 // first of them fails or waits as if it had never been held. See row_hold.h.
 #include "exec/modify/row_hold.h"
 
+#include "catalog/table_reach.h"
 #include "exec/modify/row_shards.h"
 #include "exec/row_store.h"
 #include "sql/plan/partition.h"
@@ -41,8 +42,11 @@ struct RowHolder {
     Scope *row_scope; /* NULL for COPY; an INSERT has its input in the worker's batch scope */
 };
 
-static bool reaches_shards(const ModifyPlan *plan)
+static bool reaches_shards(const Catalog *catalog, const ModifyPlan *plan)
 {
+    if (plan->routing && plan->routing->root && plan->routing->root->is_late)
+        return catalog_has_shards(catalog) &&
+               table_is_distributed(catalog, plan->table->object.oid);
     for (uint32_t i = 0; plan->routing && i < plan->routing->leaves.count; i++) {
         if (relation_is_sharded(plan->routing->leaves.data[i].table->relation_id))
             return true;
@@ -53,7 +57,8 @@ static bool reaches_shards(const ModifyPlan *plan)
 
 RowHolder *row_holder_new(RowWriter *writer, const uint32_t *position)
 {
-    if (!modify_has_before_row(writer->plan) || !reaches_shards(writer->plan))
+    if (!modify_has_before_row(writer->plan) ||
+        !reaches_shards(writer->worker->query->env->catalog, writer->plan))
         return NULL;
     RowHolder *self = scope_new(writer->worker->scope, RowHolder);
     *self = (RowHolder){.root = writer,

@@ -131,6 +131,45 @@ static void key_vector(RowWriter *writer, uint32_t rows, Vector *out)
     }
 }
 
+/* False if the rows have hidden row ids, and only the load needs those. */
+static bool needs_key_list(const RowWriter *writer)
+{
+    const ModifyPlan *plan = writer->plan;
+
+    return writer->table->key_columns_count || writer->indexes_count || writer->referential ||
+           writer->capture || writer->routed_by || !plan || plan->has_returning || plan->conflict;
+}
+
+/* Fresh hidden row ids as a column, without writer->keys. A key is a marker and a big-endian
+   number, whose last five bytes lie in the second word of a view. */
+static Status id_vector(RowWriter *writer, uint32_t rows, Vector *out)
+{
+    Status st = OK;
+    RowLoad *self = &writer->load;
+    StrBuf *first = scope_new(writer->worker->batch, StrBuf);
+    uint64_t number;
+
+    ASSERT(rows <= BATCH_ROWS_MAX);
+    strbuf_init_in(first, writer->worker->batch);
+    TRY(row_writer_take_ids(writer, rows, first));
+    if (self->id_keys == NULL)
+        self->id_keys = scope_new_scratch(writer->worker->scope, StrView, BATCH_ROWS_MAX);
+    StrView *views = self->id_keys;
+    uint64_t head = (uint64_t)(uint8_t)first->ptr[0] << 32 | HIDDEN_KEY_BYTES;
+
+    memcpy(&number, first->ptr + 1, sizeof number);
+    number = __builtin_bswap64(number);
+    for (uint32_t row = 0; row < rows; row++) {
+        uint64_t encoded = __builtin_bswap64(number + row);
+        uint64_t words[2] = {head | encoded << 40, encoded >> 24};
+
+        memcpy(&views[row], words, sizeof words);
+    }
+    *out = (Vector){.type = sql_type(OID_BYTEA), .phys = PHYS_STRING, .values = views};
+done:
+    return st;
+}
+
 /* The first hidden row id that others may have. */
 static Str id_limit(const RowWriter *writer)
 {
@@ -226,9 +265,13 @@ Status row_load_insert(RowWriter *writer, const Batch *rows, bool *loaded)
     writer->load.held.rows_count = 0; /* of a batch that was undone */
     if (rows->rows_count == 0)
         return OK;
-    TRY(row_writer_encode_keys(writer, rows));
     memcpy(vectors, rows->columns, columns * sizeof *vectors);
-    key_vector(writer, rows->rows_count, &vectors[columns]);
+    if (needs_key_list(writer)) {
+        TRY(row_writer_encode_keys(writer, rows));
+        key_vector(writer, rows->rows_count, &vectors[columns]);
+    } else {
+        TRY(id_vector(writer, rows->rows_count, &vectors[columns]));
+    }
     if (!writer->load.sort)
         TRY(find_place(writer, &batch, loaded));
     if (!*loaded)

@@ -336,10 +336,10 @@ static Status move_row(RowWriter *root, Route route, const Batch *row, Applied *
     Batch moved = rows_reorder(root->worker->batch, row, NULL, 0, 0);
     for (uint32_t i = 0; inserted.count && i < count; i++)
         moved.columns[i] = inserted.last.columns[leaf_at(root, route.to)->to_root[i]];
-    txn_note_move(root->txn,
-                  &(KeyPlace){leaf_at(root, route.from)->table->relation_id,
-                              strview_str(&vector_at(&row->columns[2 * count], StrView, 0))},
-                  NULL);
+    TRY(txn_note_move(root->worker->ctx, root->txn,
+                      &(KeyPlace){leaf_at(root, route.from)->table->relation_id,
+                                  strview_str(&vector_at(&row->columns[2 * count], StrView, 0))},
+                      NULL));
     if (root->referential)
         TRY(referential_removed(root->referential, &(Batch){1, count, row->columns + count},
                                 &moved));

@@ -7,43 +7,98 @@
 #include "base/hash.h"
 #include "catalog/table_shards.h"
 #include "catalog/types/index_method.h"
+#include "exec/eval/own_error.h"
 
-Status row_shards_encode_keys(RowWriter *writer, const Batch *rows)
+static const KeyColumn row_id = {.type = {OID_INT8, -1}};
+
+/* The slot of each row by its shard key. NULL: the table has none. */
+static uint32_t *find_slots(const RowWriter *writer, const Batch *rows)
 {
-    static const KeyColumn row_id = {.type = {OID_INT8, -1}};
-    Status st = OK;
     ShardColumns columns = table_shard_columns(writer->table);
+    Scope *scope = writer->worker->batch;
     StrBuf key = {0};
     ShardKey spec;
-    uint64_t id;
 
+    if (columns.count == 0)
+        return NULL;
+    uint32_t *slots = scope_new_array(scope, uint32_t, rows->rows_count + 1);
     table_shard_key(writer->table, &columns, &spec);
-    TRY(txn_take_row_ids(writer->worker->ctx, writer->txn, writer->table->relation_id,
-                         rows->rows_count, &id));
-    for (uint32_t row = 0; row < rows->rows_count; row++, id++) {
+    for (uint32_t row = 0; row < rows->rows_count; row++) {
         strbuf_clear(&key);
         for (uint32_t i = 0; i < columns.count; i++)
             key_append(&key, &spec.columns[i], &rows->columns[columns.at[i]], row);
-        uint64_t slot = columns.count
-                            ? shard_key_slot(writer->worker->batch, &spec, strbuf_str(&key))
-                            : hash_u64(id) % SHARD_SLOTS;
-        key_append_datum(
-            &writer->keys.bytes, &row_id,
-            &(Datum){.type = row_id.type, .int64 = (int64_t)(id << SHARD_SLOT_BITS | slot)});
+        slots[row] = shard_key_slot(scope, &spec, strbuf_str(&key));
+    }
+    strbuf_free(&key);
+    return slots;
+}
+
+static void put_row_id(RowWriter *writer, uint32_t row, uint64_t id, uint64_t slot)
+{
+    key_append_datum(
+        &writer->keys.bytes, &row_id,
+        &(Datum){.type = row_id.type, .int64 = (int64_t)(id << SHARD_SLOT_BITS | slot)});
+    writer->keys.ends[row] = writer->keys.bytes.len;
+}
+
+Status row_shards_encode_keys(RowWriter *writer, const Batch *rows)
+{
+    Status st = OK;
+    const uint32_t *slots = find_slots(writer, rows);
+    uint64_t id;
+
+    TRY(txn_take_row_ids(writer->worker->ctx, writer->txn, writer->table->relation_id,
+                         rows->rows_count, &id));
+    for (uint32_t row = 0; row < rows->rows_count; row++, id++)
+        put_row_id(writer, row, id, slots ? slots[row] : hash_u64(id) % SHARD_SLOTS);
+done:
+    return st;
+}
+
+Status row_shards_follow_keys(RowWriter *writer, const Batch *rows, const Vector *old_keys)
+{
+    Status st = OK;
+    Worker *worker = writer->worker;
+    const ShardKey of_row_id = {.columns_count = 1, .columns = {row_id}};
+    const uint32_t *slots = find_slots(writer, rows);
+    bool *moves = scope_new_array(worker->batch, bool, rows->rows_count + 1);
+    uint32_t moved_count = 0;
+    uint64_t id = 0;
+
+    ASSERT(slots != NULL);
+    for (uint32_t row = 0; row < rows->rows_count; row++) {
+        Str old_key = strview_str(&vector_at(old_keys, StrView, row));
+
+        moves[row] = shard_key_slot(worker->batch, &of_row_id, old_key) != slots[row];
+        moved_count += moves[row];
+    }
+    if (moved_count)
+        TRY(txn_take_row_ids(worker->ctx, writer->txn, writer->table->relation_id, moved_count,
+                             &id));
+    byte_list_clear(&writer->keys, worker->scope, rows->rows_count);
+    for (uint32_t row = 0; row < rows->rows_count; row++) {
+        if (moves[row]) {
+            put_row_id(writer, row, id++, slots[row]);
+            continue;
+        }
+        strbuf_append_str(&writer->keys.bytes, strview_str(&vector_at(old_keys, StrView, row)));
         writer->keys.ends[row] = writer->keys.bytes.len;
     }
 done:
-    strbuf_free(&key);
     return st;
 }
 
 bool row_shards_key_is_touched(const RowWriter *writer)
 {
-    if (!relation_is_sharded(writer->table->relation_id) || writer->plan->kind != MODIFY_UPDATE)
+    const ModifyPlan *plan = writer->plan;
+    bool upserts = plan->conflict && plan->conflict->do_update;
+
+    if (!relation_is_sharded(writer->table->relation_id) ||
+        (plan->kind != MODIFY_UPDATE && !upserts))
         return false;
     ShardColumns columns = table_shard_columns(writer->table);
     for (uint32_t i = 0; i < columns.count; i++) {
-        if (!writer->plan->updated || writer->plan->updated[columns.at[i]])
+        if (upserts || !plan->updated || plan->updated[columns.at[i]])
             return true;
     }
     return false;
@@ -69,8 +124,17 @@ Status row_shards_batch(RowWriter *writer, const Batch *rows,
                            &(Batched){writer, rows, step});
 }
 
-/* The entries of a row that conflicts are not computed, so their expressions must not fail for it.
- */
+Status row_shards_try_step(RowWriter *writer, const Batch *rows,
+                           Status (*step)(RowWriter *writer, const Batch *rows))
+{
+    bool is_done;
+    Status st = txn_try_batch(writer->worker->ctx, writer->txn, run_step,
+                              &(Batched){writer, rows, step}, &is_done);
+
+    writer->has_met_change = !is_done;
+    return is_done ? st : STATUS_RETRY;
+}
+
 static bool is_plain(const IndexWriter *index)
 {
     for (uint32_t i = 0; i < index->index->columns_count; i++) {
@@ -81,16 +145,19 @@ static bool is_plain(const IndexWriter *index)
            !index_is_inverted(index->index);
 }
 
-bool row_shards_may_try(const RowWriter *writer, const Batch *rows)
+bool row_writer_has_plain_indexes(const RowWriter *writer)
 {
-    if (rows->rows_count < TRIED_ROWS_MIN ||
-        !txn_wants_batch(writer->txn, writer->table->relation_id))
-        return false;
     for (uint32_t i = 0; i < writer->indexes_count; i++) {
         if (!is_plain(&writer->indexes[i]))
             return false;
     }
     return true;
+}
+
+bool row_shards_may_try(const RowWriter *writer, const Batch *rows)
+{
+    return rows->rows_count >= TRIED_ROWS_MIN &&
+           txn_wants_batch(writer->txn, writer->table->relation_id);
 }
 
 typedef struct TriedInsert {
@@ -118,11 +185,28 @@ done:
     return st;
 }
 
+/* The entries of a row that conflicts must not be computed, so an error is left to the row's turn.
+ */
 Status row_shards_try_insert(RowWriter *writer, const Batch *rows, const ShardClaims *claims,
                              bool *is_done)
 {
-    return txn_try_batch(writer->worker->ctx, writer->txn, claim_and_insert,
-                         &(TriedInsert){writer, rows, claims}, is_done);
+    Worker *worker = writer->worker;
+    size_t *noted_bytes = scope_new_array(worker->batch, size_t, writer->indexes_count + 1);
+    TxnSavepoint start = txn_mark_sharded_insert(writer->txn);
+
+    for (uint32_t i = 0; i < writer->indexes_count; i++)
+        noted_bytes[i] = writer->indexes[i].claims.len;
+    Status st = txn_try_batch(worker->ctx, writer->txn, claim_and_insert,
+                              &(TriedInsert){writer, rows, claims}, is_done);
+    if (eval_is_own_error(st)) {
+        error_clear(worker->ctx);
+        txn_undo_sharded_insert(writer->txn, start);
+        *is_done = false;
+        st = OK;
+    }
+    for (uint32_t i = 0; !*is_done && i < writer->indexes_count; i++)
+        writer->indexes[i].claims.len = noted_bytes[i];
+    return st;
 }
 
 typedef struct TriedLocks {
@@ -145,14 +229,15 @@ done:
     return st;
 }
 
-Status row_shards_are_stable(RowWriter *writer, const Str *keys, uint32_t count, bool *out)
+Status row_shards_are_stable(RowWriter *writer, const ShardClaims *rows, bool *out)
 {
     Worker *worker = writer->worker;
+    uint32_t count = rows->count;
     RowRequest *requests = scope_new_array(worker->batch, RowRequest, count + 1);
 
     for (uint32_t i = 0; i < count; i++)
         requests[i] =
-            (RowRequest){.place = {writer->table->relation_id, keys[i]}, .mode = ROW_KEY_SHARE};
+            (RowRequest){.place = {writer->table->relation_id, rows->keys[i]}, .mode = rows->mode};
     return txn_probe_batch(worker->ctx, writer->txn, lock_all,
                            &(TriedLocks){worker, requests, count}, out);
 }

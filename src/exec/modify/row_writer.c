@@ -22,7 +22,6 @@
 #include "txn/spot/append.h"
 #include "txn/writer_id.h"
 
-#define HIDDEN_KEY_BYTES 9
 static const KeyColumn hidden_key = {.type = {OID_INT8, -1}};
 
 // --- making -------------------------------------------------------------------------------------
@@ -247,11 +246,10 @@ done:
 
 // --- keys and rows ------------------------------------------------------------------------------
 
-static Status encode_hidden_keys(RowWriter *writer, uint32_t rows)
+Status row_writer_take_ids(RowWriter *writer, uint32_t rows, StrBuf *first_key)
 {
     Status st = OK;
     Datum id = {.type = hidden_key.type};
-    StrBuf *bytes = &writer->keys.bytes;
     uint64_t first;
 
     TRY(pending_keep_row_ids(writer));
@@ -263,9 +261,21 @@ static Status encode_hidden_keys(RowWriter *writer, uint32_t rows)
     if (rows == 0)
         goto done;
     id.int64 = (int64_t)first;
-    key_append_datum(bytes, &hidden_key, &id);
+    key_append_datum(first_key, &hidden_key, &id);
+    ASSERT(first_key->len == HIDDEN_KEY_BYTES);
+done:
+    return st;
+}
+
+static Status encode_hidden_keys(RowWriter *writer, uint32_t rows)
+{
+    Status st = OK;
+    StrBuf *bytes = &writer->keys.bytes;
+
+    TRY(row_writer_take_ids(writer, rows, bytes));
+    if (rows == 0)
+        goto done;
     /* The next keys have the same marker, and count on from its big-endian number. */
-    ASSERT(bytes->len == HIDDEN_KEY_BYTES);
     strbuf_reserve(bytes, (size_t)(rows - 1) * HIDDEN_KEY_BYTES);
     char *keys = bytes->ptr;
     uint64_t number;
@@ -566,7 +576,9 @@ static Oid find_late_arbiter(const RowWriter *writer)
     const ConflictPlan *conflict = writer->plan->conflict;
     Oid newest = 0;
 
-    if (relation_is_sharded(writer->table->relation_id))
+    if (relation_is_sharded(writer->table->relation_id) &&
+        (!txn_wants_batch(writer->txn, writer->table->relation_id) ||
+         !row_writer_has_plain_indexes(writer)))
         return 0;
     for (uint32_t i = 0; i < conflict->arbiters.count; i++) {
         if (index_is_checked_later(conflict->arbiters.data[i]))
@@ -610,6 +622,40 @@ done:
     return st;
 }
 
+typedef struct InsertPart {
+    RowWriter *writer;
+    const Batch *rows;
+    bool arbiters;
+    uint32_t end;
+    const Index **hit;
+} InsertPart;
+
+static Status insert_part(void *arg)
+{
+    const InsertPart *part = arg;
+
+    return try_insert_part(part->writer, part->rows, part->arbiters, part->end, part->hit);
+}
+
+/* STATUS_LOCK_WAIT if a key is locked. A shard does not tell that from a duplicate. */
+static Status insert_part_now(InsertPart *part)
+{
+    Txn *txn = part->writer->txn;
+    bool is_done = true;
+    Status st;
+
+    if (relation_is_sharded(part->writer->table->relation_id)) {
+        st = *part->hit
+                 ? OK
+                 : txn_try_batch(part->writer->worker->ctx, txn, insert_part, part, &is_done);
+        return is_done ? st : STATUS_LOCK_WAIT;
+    }
+    txn_decline_waits(txn, true);
+    st = insert_part(part);
+    txn_decline_waits(txn, false);
+    return st;
+}
+
 /* PostgreSQL fills older indexes first, so a row that waits for one of their keys does not hold its
    arbiter's yet. Here the arbiters come first, which keeps equal upserts from meeting in another
    key. If the other keys are locked, the row gives up what it has and waits for them instead. */
@@ -617,7 +663,9 @@ static Status try_insert_in_turns(RowWriter *writer, const Batch *rows, Oid newe
                                   const Index **hit)
 {
     Status st = OK;
-    TxnSavepoint savepoint = txn_savepoint(writer->txn);
+    bool is_sharded = relation_is_sharded(writer->table->relation_id);
+    TxnSavepoint savepoint =
+        is_sharded ? txn_mark_sharded_insert(writer->txn) : txn_savepoint(writer->txn);
     uint32_t end = older_indexes_end(writer, newest_arbiter);
 
     for (bool arbiters = true;; arbiters = !arbiters) {
@@ -627,16 +675,19 @@ static Status try_insert_in_turns(RowWriter *writer, const Batch *rows, Oid newe
         if (!arbiters)
             txn_wait_in_place(writer->txn, false);
         TRY(st);
-        txn_decline_waits(writer->txn, true);
-        st = try_insert_part(writer, rows, !arbiters, end, hit);
-        txn_decline_waits(writer->txn, false);
+        st = insert_part_now(&(InsertPart){writer, rows, !arbiters, end, hit});
         if (st != STATUS_LOCK_WAIT)
             break;
-        txn_undo_insert(writer->txn, savepoint);
+        if (is_sharded)
+            txn_undo_sharded_insert(writer->txn, savepoint);
+        else
+            txn_undo_insert(writer->txn, savepoint);
     }
     TRY(st);
     TRY(try_insert_entries(writer, rows, end, writer->indexes_count, hit));
 done:
+    if (is_sharded && st == STATUS_TO_POOL) /* the next attempt could not give these keys up */
+        txn_undo_sharded_insert(writer->txn, savepoint);
     return st;
 }
 
@@ -745,7 +796,7 @@ static Status update_row(RowWriter *writer, const Batch *rows, const Vector *old
     TRY(verdict_status(verdict));
     TRY(insert_row(writer, rows, row));
     Str new_key = byte_list_at(&writer->keys, row);
-    txn_note_move(writer->txn, &(KeyPlace){relation, old_key}, &new_key);
+    TRY(txn_note_move(ctx, writer->txn, &(KeyPlace){relation, old_key}, &new_key));
 done:
     return st;
 }
@@ -827,20 +878,34 @@ done:
     return st;
 }
 
+static Status update_table(RowWriter *writer, const Batch *rows)
+{
+    Status st = OK;
+    const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
+
+    TRY(charge_quota(writer, rows));
+    TRY(encode_rows(writer, rows, OVERFLOW_UPDATE_BYTES));
+    if (writer->key_touched && writer->table->key_columns_count == 0)
+        TRY(row_shards_follow_keys(writer, rows, old_keys));
+    else if (writer->key_touched)
+        TRY(row_writer_encode_keys(writer, rows));
+    else
+        list_old_keys(writer, old_keys, rows->rows_count, &writer->keys);
+    for (uint32_t row = 0; row < rows->rows_count; row++)
+        TRY(update_row(writer, rows, old_keys, row));
+done:
+    return st;
+}
+
+/* With tries_rows, the rows themselves have been written already. */
 static Status update_rows(RowWriter *writer, const Batch *rows)
 {
     Status st = OK;
     const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
     ByteList old_row_keys = {0};
 
-    TRY(charge_quota(writer, rows));
-    TRY(encode_rows(writer, rows, OVERFLOW_UPDATE_BYTES));
-    if (writer->key_touched)
-        TRY(row_writer_encode_keys(writer, rows));
-    else
-        list_old_keys(writer, old_keys, rows->rows_count, &writer->keys);
-    for (uint32_t row = 0; row < rows->rows_count; row++)
-        TRY(update_row(writer, rows, old_keys, row));
+    if (!writer->tries_rows)
+        TRY(update_table(writer, rows));
     list_old_keys(writer, old_keys, rows->rows_count, &old_row_keys);
     for (uint32_t i = 0; i < writer->indexes_count; i++) {
         if (writer->indexes[i].touched)
@@ -860,6 +925,8 @@ Status row_writer_update(RowWriter *writer, const Batch *rows)
     Status st = OK;
     const Vector *old_keys = &rows->columns[2 * writer->table->columns_count];
 
+    if (writer->tries_rows)
+        TRY(row_shards_try_step(writer, rows, update_table));
     TRY(row_shards_wants_batch(writer, rows) ? row_shards_batch(writer, rows, update_rows)
                                              : update_rows(writer, rows));
     /* A batch may be repeated, but its moves must be noted once. */
@@ -873,10 +940,8 @@ done:
 
 // --- deleting -----------------------------------------------------------------------------------
 
-Status row_writer_delete(RowWriter *writer, const Batch *rows)
+static Status delete_from_table(RowWriter *writer, const Batch *rows)
 {
-    if (row_shards_wants_batch(writer, rows))
-        return row_shards_batch(writer, rows, row_writer_delete);
     Status st = OK;
     const Vector *keys = &rows->columns[writer->table->columns_count];
     TxnVerdict verdict = TXN_GRANTED;
@@ -890,6 +955,16 @@ Status row_writer_delete(RowWriter *writer, const Batch *rows)
             TRY(txn_delete(writer->worker->ctx, writer->txn, at.relation, at.key, &verdict));
         TRY(verdict_status(verdict));
     }
+done:
+    return st;
+}
+
+static Status delete_rows(RowWriter *writer, const Batch *rows)
+{
+    Status st = OK;
+
+    if (!writer->tries_rows)
+        TRY(delete_from_table(writer, rows));
     for (uint32_t i = 0; i < writer->indexes_count; i++) {
         IndexWriter *index = &writer->indexes[i];
         if (pending_is_wanted(writer, index->index)) {
@@ -908,4 +983,14 @@ Status row_writer_delete(RowWriter *writer, const Batch *rows)
     count_rows(writer, USAGE_DELETED, rows->rows_count);
 done:
     return st;
+}
+
+Status row_writer_delete(RowWriter *writer, const Batch *rows)
+{
+    Status st = writer->tries_rows ? row_shards_try_step(writer, rows, delete_from_table) : OK;
+
+    if (st != OK)
+        return st;
+    return row_shards_wants_batch(writer, rows) ? row_shards_batch(writer, rows, delete_rows)
+                                                : delete_rows(writer, rows);
 }

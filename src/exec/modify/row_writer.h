@@ -39,6 +39,7 @@ typedef struct RowLoad {
     const WriteFeed *feed;    /* may be NULL */
     bool tried;               /* there is no second one */
     uint64_t next_id, end_id; /* hidden row ids that are its own */
+    StrView *id_keys;         /* BATCH_ROWS_MAX of them, for the batch at hand; may be NULL */
     /* With `sort`: the load of the rows that ascended, and the sorted rows that lie among them. */
     struct TableLoad *first;
     uint64_t loaded_count, among_count;
@@ -59,11 +60,12 @@ typedef struct RowWriter {
     uint32_t indexes_count;
     IndexWriter *indexes;
     Eval **checks;
-    bool *reads_generated;        /* by check of a domain; NULL without BEFORE triggers for rows */
-    bool key_touched;             /* UPDATE: a key column may change */
-    ARRAY(uint32_t) keys_at;      /* UPDATE: the columns of unique keys that may change */
-    bool has_locks;               /* the rows at hand are locked for their writes, and current */
-    const Snapshot *rechecked_at; /* shows the old row at hand; NULL: the statement's does */
+    bool *reads_generated;   /* by check of a domain; NULL without BEFORE triggers for rows */
+    bool key_touched;        /* UPDATE: a key column may change */
+    ARRAY(uint32_t) keys_at; /* UPDATE: the columns of unique keys that may change */
+    bool has_locks;          /* the rows at hand are locked for their writes, and current */
+    bool tries_rows, has_met_change; /* see row_claim.c */
+    const Snapshot *rechecked_at;    /* shows the old row at hand; NULL: the statement's does */
     ByteList keys, rows;
     Referential *referential; /* NULL: no foreign key is concerned */
     uint32_t arbiters_count;  /* the first `indexes`: a live entry in one is no error */
@@ -129,6 +131,9 @@ Status index_writer_init(RowWriter *writer, const IndexExprs *source, IndexWrite
 PlanColumn *row_writer_columns(RowWriter *writer, const ColumnId *ids);
 /* Keys of the batch's rows alone. */
 Status row_writer_encode_keys(RowWriter *writer, const Batch *rows);
+/* Without a primary key: takes so many consecutive row ids, and appends the key of the first. */
+#define HIDDEN_KEY_BYTES 9
+Status row_writer_take_ids(RowWriter *writer, uint32_t rows, StrBuf *first_key);
 /* The rows' entries in all secondary indexes. */
 Status row_writer_insert_entries(RowWriter *writer, const Batch *rows);
 /* Hidden row ids of a load: from blocks of their own. */

@@ -15,6 +15,7 @@
 #include "catalog/table_reach.h"
 #include "catalog/types/collation.h"
 #include "exec/referential/foreign_key_sql.h"
+#include "exec/referential/parent_rows.h"
 #include "exec/trigger/trigger.h"
 #include "txn/delegated.h"
 #include "txn/remote.h"
@@ -649,6 +650,54 @@ static Status note_own_old_key(Referential *self, Reference *reference, const Ba
     return st;
 }
 
+/* False if an update has kept the row's key. */
+static bool take_added(const AddedRows *added, const Reference *reference, uint32_t at, Batch *out)
+{
+    bool is_kept = added->old != NULL;
+
+    for (uint32_t i = 0; is_kept && i < reference->key->columns_count; i++) {
+        uint32_t column = reference->column_at[i];
+        is_kept = rows_agree(&added->old->columns[column], &added->rows->columns[column], at);
+    }
+    *out = *added->rows;
+    if (!is_kept && out->rows_count > 1)
+        batch_range(out, added->referential->worker->batch, added->rows, at, 1);
+    return !is_kept;
+}
+
+/* What reference_parent does for an unsharded row, for all rows at once. */
+static Status lock_sharded_parents(const AddedRows *added, Reference *reference)
+{
+    Status st = OK;
+    Referential *self = added->referential;
+    Worker *worker = self->worker;
+    uint32_t count = reference->key->columns_count;
+    ParentEntries entries = {0};
+    Batch row;
+
+    if (!reference->is_sharded || reference->key->has_period || is_put_off(self, reference) ||
+        (reference->index->clustered && !reference->is_partitioned))
+        return OK;
+    Vector *values = scope_new_array(worker->batch, Vector, count);
+    for (uint32_t at = 0; at < added->rows->rows_count; at++) {
+        bool is_sought = take_added(added, reference, at, &row);
+
+        for (uint32_t i = 0; is_sought && i < count; i++)
+            is_sought = !vector_is_null(&row.columns[reference->column_at[i]], 0);
+        if (is_sought)
+            TRY(entry_values(self, reference, &row, values, &is_sought));
+        if (!is_sought)
+            continue;
+        TRY(reference->is_entered ? aim(worker, reference, values)
+                                  : enter_table(worker, reference, values));
+        parent_entries_add(worker, &entries, reference->likely.table, reference->likely.index,
+                           strbuf_str(&reference->entry));
+    }
+    TRY(parent_entries_lock_rows(worker, &entries));
+done:
+    return st;
+}
+
 static Status check_added(const AddedRows *added, Reference *reference, uint32_t at)
 {
     Status st = OK;
@@ -656,18 +705,10 @@ static Status check_added(const AddedRows *added, Reference *reference, uint32_t
     const ExecEnv *env = self->worker->query->env;
     const ForeignKey *key = reference->key;
     uint64_t missing_count = reference->missing.rows_count;
-    bool is_kept = added->old != NULL;
     Batch row;
 
-    for (uint32_t i = 0; is_kept && i < key->columns_count; i++) {
-        uint32_t column = reference->column_at[i];
-        is_kept = rows_agree(&added->old->columns[column], &added->rows->columns[column], at);
-    }
-    if (is_kept)
+    if (!take_added(added, reference, at, &row))
         return OK;
-    row = *added->rows;
-    if (row.rows_count > 1)
-        batch_range(&row, self->worker->batch, added->rows, at, 1);
     TRY(check_row(self, reference, &row));
     if (reference->missing.rows_count == missing_count)
         goto done;
@@ -690,6 +731,7 @@ static Status check_by_key(void *arg)
 
     for (uint32_t k = 0; k < self->references.count; k++) {
         strbuf_clear(&self->references.data[k].last);
+        TRY(lock_sharded_parents(added, &self->references.data[k]));
         for (uint32_t i = 0; i < added->rows->rows_count; i++)
             TRY(check_added(added, &self->references.data[k], i));
     }

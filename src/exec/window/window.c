@@ -539,6 +539,10 @@ static void init_items(Query *query, WindowStage *self)
         item->filtered = item->agg && expr->agg.filter;
         if (item->filtered)
             item->filter = operand_of(query, self, expr->agg.filter);
+        if (!item->agg && expr->ignores_nulls) {
+            item->filtered = true;
+            item->filter = item->args[0];
+        }
     }
 }
 

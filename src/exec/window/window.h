@@ -28,7 +28,7 @@ typedef struct WindowItem {
     SqlType *arg_types;
     Operand args[WINDOW_ARGS_MAX];
     Operand filter;
-    bool filtered;
+    bool filtered; /* by FILTER, or by IGNORE NULLS: then the first argument must not be NULL */
     uint32_t frame;
     uint32_t number; /* among the items */
 } WindowItem;
@@ -160,6 +160,25 @@ Status range_search(Run *run, const RangeSearch *search, uint32_t row, RowRange 
 /* window_value.c: row_number … nth_value; result rows [first, first + rows) of the run. */
 Status window_value(Run *run, const WindowItem *item, const Frame *frame, uint32_t first,
                     uint32_t rows, Vector *out);
+
+/* window_distinct.c: which rows bring a new value into the frame of an aggregate with DISTINCT. */
+typedef struct DistinctRows {
+    const WindowItem *item;
+    uint32_t *value_of; /* by row: the run's first row with the same arguments */
+    uint32_t *seen;     /* by such a row: the last epoch that had it, or how many the frame has */
+    uint32_t *slots;    /* open addressing: such a row + 1, or 0 */
+    uint64_t slots_mask;
+    uint32_t known_count; /* rows that have value_of */
+    uint32_t epoch;       /* a new one, from 1, starts an empty set of values */
+    RowRange held;        /* the frame that `seen` describes */
+    int64_t values_count; /* in it, for distinct_count */
+} DistinctRows;
+/* Before each batch; `rows` is zeroed, except for its item, before the first of a run. */
+Status distinct_prepare(Run *run, DistinctRows *rows);
+/* Adds the values of at most BATCH_ROWS_MAX rows, and lists the rows whose value was new. */
+uint32_t distinct_add(DistinctRows *rows, RowRange range, uint32_t *out);
+/* Instead of that: the number of values in a frame that never moves back, without NULL. */
+int64_t distinct_count(DistinctRows *rows, RowRange frame);
 
 /* window_agg.c: aggregates over frames. */
 typedef struct WindowAgg WindowAgg;

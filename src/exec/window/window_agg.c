@@ -6,6 +6,7 @@
 // each row is added at most twice, whatever the frame's size, and no aggregate needs an inverse.
 #include "base/scratch.h"
 #include "exec/window/window.h"
+#include "func/analytics/sketch.h"
 
 #define LEAVES           256
 #define LEAVES_ADDED_MAX 4 /* more rows are added faster by one call */
@@ -32,6 +33,7 @@ struct WindowAgg {
     uint8_t *states;    /* of a batch: one for each distinct frame */
     void **pointers;
     uint32_t *state_at; /* by row */
+    DistinctRows distinct;
 };
 
 static bool combines_exactly(const WindowItem *item)
@@ -75,15 +77,23 @@ void window_agg_begin(Run *run, WindowAgg *agg)
                           .arg_types = item->arg_types,
                           .result_type = item->expr->type,
                           .io = run->worker->query->env->io};
+    if (agg_is_sketch(item->agg))
+        agg->call.scope = scope_open(run->scope, "sketch");
     agg->front = (Slider){.tail = agg->front.tail};
     agg->back = (Slider){.tail = agg->back.tail};
     for (uint32_t i = 0; i < item->expr->args_count; i++)
         agg->args[i] = run_operand(run, run->scope, &item->args[i]);
     agg->leaf_rows = (RowRange){0};
+    agg->distinct = (DistinctRows){.item = item};
     if (item->filtered) {
         agg->rows = run->passed[item->number];
         agg->rank = agg->rows + run->capacity + 1;
     }
+}
+
+static bool keeps_all_input(const AggInfo *info)
+{
+    return info->ordered || info->keeps_input || agg_is_sketch(info);
 }
 
 bool window_agg_can_seek(const WindowStage *stage, const WindowItem *item)
@@ -92,7 +102,7 @@ bool window_agg_can_seek(const WindowStage *stage, const WindowItem *item)
     bool only_grows =
         frame->start == AST_BOUND_UNBOUNDED_PRECEDING && frame->exclude == AST_EXCLUDE_NONE;
 
-    return !item->agg->ordered && !item->agg->is_routine &&
+    return !keeps_all_input(item->agg) && !item->agg->is_routine && !item->expr->agg.distinct &&
            (only_grows || frame->end != AST_BOUND_UNBOUNDED_FOLLOWING);
 }
 
@@ -268,7 +278,7 @@ static ALWAYS_INLINE Status slide(Run *run, WindowAgg *agg, Slider *slider, RowR
     const AggInfo *info = agg->item->agg;
 
     /* What keeps all its input cannot be put together cheaply: it begins anew. */
-    if (range.begin >= slider->end || (info->ordered && range.begin > slider->middle))
+    if (range.begin >= slider->end || (keeps_all_input(info) && range.begin > slider->middle))
         restart(agg, slider, range.begin);
     TRY(add_rows(run, agg, slider->end, range.end, slider->tail));
     slider->begin = range.begin;
@@ -311,12 +321,123 @@ done:
     return st;
 }
 
+// --- DISTINCT ----------------------------------------------------------------------------------
+
+static Status add_distinct_rows(WindowAgg *agg, AggCall *call, RowRange range, void *state)
+{
+    Status st = OK;
+    Vector views[WINDOW_ARGS_MAX];
+    const Vector *args[WINDOW_ARGS_MAX];
+    void *states[BATCH_ROWS_MAX];
+
+    for (uint32_t begin = range.begin, end; begin < range.end; begin = end) {
+        end = begin + MIN(range.end - begin, BATCH_ROWS_MAX);
+        uint32_t count = distinct_add(&agg->distinct, (RowRange){begin, end}, agg->indexes);
+
+        TRY(ctx_check_cancel(call->ctx));
+        for (uint32_t i = 0; i < agg->item->expr->args_count; i++) {
+            views[i] = *agg->args[i];
+            args[i] = &views[i];
+            if (views[i].form == VECTOR_FLAT) {
+                views[i].form = VECTOR_DICT;
+                views[i].indexes = agg->indexes;
+            }
+        }
+        for (uint32_t i = 0; i < count; i++)
+            states[i] = state;
+        if (count > 0)
+            TRY(agg->item->agg->update(call, args, count, states));
+    }
+done:
+    return st;
+}
+
+/* A frame that only grows keeps one state for its partition. Any other is computed by itself, in
+   memory that ends with the batch. */
+static Status distinct_state(Run *run, WindowAgg *agg, const Frame *frame, uint32_t i, uint32_t row,
+                             void *into)
+{
+    Status st = OK;
+    DistinctRows *rows = &agg->distinct;
+    RowRange ranges[3];
+    uint32_t count = frame_ranges(frame, i, row, ranges);
+
+    clear_state(agg, into);
+    if (frame->plan->start != AST_BOUND_UNBOUNDED_PRECEDING ||
+        frame->plan->exclude != AST_EXCLUDE_NONE) {
+        AggCall call = agg->call;
+
+        call.scope = run->worker->batch;
+        rows->epoch++;
+        for (uint32_t k = 0; k < count; k++)
+            TRY(add_distinct_rows(agg, &call, ranges[k], into));
+    } else if (count > 0) {
+        if (rows->epoch == 0 || rows->held.begin != ranges[0].begin) {
+            rows->epoch++;
+            rows->held = (RowRange){ranges[0].begin, ranges[0].begin};
+            clear_state(agg, agg->front.tail);
+        }
+        TRY(add_distinct_rows(agg, &agg->call, (RowRange){rows->held.end, ranges[0].end},
+                              agg->front.tail));
+        rows->held.end = ranges[0].end;
+        copy_state(agg, into, agg->front.tail);
+    }
+done:
+    return st;
+}
+
+static void count_distinct(Run *run, WindowAgg *agg, const Frame *frame, uint32_t rows, Vector *out)
+{
+    vector_init_flat(out, run->worker->batch, agg->item->expr->type, rows);
+    for (uint32_t i = 0; i < rows; i++)
+        vector_flat(out, int64_t)[i] =
+            distinct_count(&agg->distinct, (RowRange){frame->begin[i], frame->end[i]});
+}
+
 // --- a batch -----------------------------------------------------------------------------------
 
 static bool same_frame(const Frame *frame, uint32_t i)
 {
     return frame->plan->exclude == AST_EXCLUDE_NONE && frame->begin[i] == frame->begin[i - 1] &&
            frame->end[i] == frame->end[i - 1];
+}
+
+/* A sketch changes in place, so each frame's result is computed before the next frame's rows are
+   added. A frame that does not extend the last one begins anew, in the same memory. */
+static Status finish_each_frame(Run *run, WindowAgg *agg, const Frame *frame, RowRange rows,
+                                Vector *out)
+{
+    Status st = OK;
+    AggCall finish = agg->call;
+    uint32_t count = rows.end - rows.begin;
+    bool has_distinct = agg->item->expr->agg.distinct;
+    Vector one;
+
+    finish.scope = run->worker->batch;
+    vector_init_flat(out, finish.scope, finish.result_type, count);
+    vector_init_flat(&one, finish.scope, finish.result_type, 1);
+    for (uint32_t i = 0; i < count; i++) {
+        size_t size = phys_size[out->phys];
+
+        if (i == 0 || !same_frame(frame, i)) {
+            one.validity = NULL;
+            if (!has_distinct &&
+                (frame->plan->exclude != AST_EXCLUDE_NONE || frame->begin[i] != agg->front.begin)) {
+                restart(agg, &agg->front, 0);
+                restart(agg, &agg->back, 0);
+                scope_reset(agg->call.scope);
+            }
+            TRY((has_distinct ? distinct_state : frame_state)(run, agg, frame, i, rows.begin + i,
+                                                              agg->pointers[0]));
+            TRY(agg->item->agg->finish(&finish, agg->pointers, 1, &one));
+        }
+        if (vector_is_null(&one, 0))
+            bitmap_clear(vector_make_validity(out, finish.scope, count), i);
+        else
+            memcpy((char *)out->values + i * size, one.values, size);
+    }
+done:
+    return st;
 }
 
 Status window_agg_batch(Run *run, WindowAgg *agg, const Frame *frame, uint32_t first, uint32_t rows,
@@ -326,12 +447,23 @@ Status window_agg_batch(Run *run, WindowAgg *agg, const Frame *frame, uint32_t f
     uint32_t count = 0;
     AggCall finish = agg->call;
     Vector distinct;
+    bool has_distinct = agg->item->expr->agg.distinct;
 
+    if (has_distinct)
+        TRY(distinct_prepare(run, &agg->distinct));
+    if (has_distinct && agg->item->agg->known == AGG_COUNT &&
+        frame->plan->exclude == AST_EXCLUDE_NONE) {
+        count_distinct(run, agg, frame, rows, out);
+        return OK;
+    }
+    if (agg_is_sketch(agg->item->agg))
+        return finish_each_frame(run, agg, frame, (RowRange){first, first + rows}, out);
     for (uint32_t i = 0; i < rows; i++) {
-        if (agg->item->agg->ordered) /* each row may collect its whole frame again */
+        if (keeps_all_input(agg->item->agg)) /* each row may collect its whole frame again */
             TRY(ctx_check_cancel(agg->call.ctx));
         if (i == 0 || !same_frame(frame, i))
-            TRY(frame_state(run, agg, frame, i, first + i, agg->pointers[count++]));
+            TRY((has_distinct ? distinct_state : frame_state)(run, agg, frame, i, first + i,
+                                                              agg->pointers[count++]));
         agg->state_at[i] = count - 1;
     }
     finish.scope = run->worker->batch;

@@ -262,7 +262,10 @@ Status run_filter(Run *run, uint32_t first)
         for (uint32_t row = first; row < run->rows_count; row++) {
             rank[row] = count;
             rows[count] = row;
-            count += eval_bool_at(filter, row) == 1;
+            if (stage->items[i].agg)
+                count += eval_bool_at(filter, row) == 1;
+            else
+                count += !vector_is_null(filter, row);
         }
         rank[run->rows_count] = count;
     }

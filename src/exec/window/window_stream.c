@@ -33,6 +33,8 @@ static bool needs_all_rows(const WindowItem *item, const WindowFrame *frame)
 {
     WindowKind kind = item->agg ? WINDOW_LAST_VALUE : item->expr->window->kind;
 
+    if (!item->agg && item->expr->ignores_nulls)
+        return true;
     if (kind == WINDOW_LAG || kind == WINDOW_LEAD || reads_first_row_only(item, frame))
         return false;
     if (kind < WINDOW_FIRST_VALUE)
@@ -70,6 +72,8 @@ static int64_t rows_ahead(const Run *run, const WindowItem *item, uint32_t row)
     const WindowFrame *frame = &run->stage->plan->window.frames[item->frame];
     WindowKind kind = item->agg ? WINDOW_LAST_VALUE : item->expr->window->kind;
 
+    if (!item->agg && item->expr->ignores_nulls)
+        return NO_ROW; /* up to the end of the partition */
     if (kind == WINDOW_LAG || kind == WINDOW_LEAD)
         return kind == WINDOW_LAG ? -shift_of(run, item, row) : shift_of(run, item, row);
     if (kind < WINDOW_FIRST_VALUE || frame->mode != AST_FRAME_ROWS ||

@@ -85,6 +85,43 @@ static void pick_rows(Scope *scope, const Vector *from, const uint32_t *at, uint
     }
 }
 
+/* The rows that a call chooses among: all, or with IGNORE NULLS those that have a value. They are
+   numbered through the run. */
+typedef struct Choices {
+    const uint32_t *rows, *before; /* see run_filter; NULL: all rows */
+} Choices;
+
+static Choices choices_of(const Run *run, const WindowItem *item)
+{
+    const uint32_t *rows = item->filtered ? run->passed[item->number] : NULL;
+
+    return (Choices){rows, rows ? rows + run->capacity + 1 : NULL};
+}
+
+static inline uint32_t choices_before(Choices choices, uint32_t row)
+{
+    return choices.rows ? choices.before[row] : row;
+}
+
+static inline uint32_t chosen_row(Choices choices, uint32_t number)
+{
+    return choices.rows ? choices.rows[number] : number;
+}
+
+/* The row that is so many choices behind `row`, or before it; NO_ROW outside the partition. */
+static inline uint32_t shifted_row(Choices choices, uint32_t row, int64_t shift, RowRange partition)
+{
+    if (shift == 0)
+        return row;
+    int64_t number = shift < 0 ? choices_before(choices, row) + shift
+                               : choices_before(choices, row + 1) + shift - 1;
+
+    if (number < choices_before(choices, partition.begin) ||
+        number >= choices_before(choices, partition.end))
+        return NO_ROW;
+    return chosen_row(choices, (uint32_t)number);
+}
+
 /* lag and lead: beyond the partition stands the default, of the current row. */
 static void fill_shifted(Run *run, const WindowItem *item, const Frame *f, uint32_t first,
                          uint32_t rows, Vector *out)
@@ -93,6 +130,7 @@ static void fill_shifted(Run *run, const WindowItem *item, const Frame *f, uint3
     uint32_t at[BATCH_ROWS_MAX], beyond[BATCH_ROWS_MAX], beyond_count = 0;
     bool back = item->expr->window->kind == WINDOW_LAG;
     Scope *scope = run->worker->batch;
+    Choices choices = choices_of(run, item);
 
     values = run_operand(run, run->worker->batch, &item->args[0]);
     if (item->expr->args_count > 1)
@@ -101,11 +139,10 @@ static void fill_shifted(Run *run, const WindowItem *item, const Frame *f, uint3
         uint32_t row = first + i;
         bool unknown = offsets && vector_is_null(offsets, row);
         int64_t offset = offsets && !unknown ? vector_at(offsets, int32_t, row) : 1;
-        int64_t other = back ? (int64_t)row - offset : (int64_t)row + offset;
-        bool inside = other >= f->partition_begin[i] && other < f->partition_end[i];
-        at[i] = inside && !unknown ? (uint32_t)other : NO_ROW;
+        RowRange partition = {f->partition_begin[i], f->partition_end[i]};
+        at[i] = unknown ? NO_ROW : shifted_row(choices, row, back ? -offset : offset, partition);
         beyond[beyond_count] = i;
-        beyond_count += !inside && !unknown;
+        beyond_count += at[i] == NO_ROW && !unknown;
     }
     pick_rows(scope, values, at, rows, out);
     if (item->expr->args_count < 3 || beyond_count == 0)
@@ -124,26 +161,31 @@ static void fill_shifted(Run *run, const WindowItem *item, const Frame *f, uint3
 }
 
 /* The frame's n-th row, from 0. */
-static uint32_t nth_of_frame(const Frame *f, uint32_t i, uint32_t row, uint64_t n)
+static uint32_t nth_of_frame(Choices choices, const Frame *f, uint32_t i, uint32_t row, uint64_t n)
 {
     RowRange ranges[3];
     uint32_t count = frame_ranges(f, i, row, ranges);
 
     for (uint32_t k = 0; k < count; k++) {
-        uint32_t size = ranges[k].end - ranges[k].begin;
+        uint32_t first = choices_before(choices, ranges[k].begin);
+        uint32_t size = choices_before(choices, ranges[k].end) - first;
         if (n < size)
-            return ranges[k].begin + (uint32_t)n;
+            return chosen_row(choices, first + (uint32_t)n);
         n -= size;
     }
     return NO_ROW;
 }
 
-static uint32_t last_of_frame(const Frame *f, uint32_t i, uint32_t row)
+static uint32_t last_of_frame(Choices choices, const Frame *f, uint32_t i, uint32_t row)
 {
     RowRange ranges[3];
-    uint32_t count = frame_ranges(f, i, row, ranges);
 
-    return count ? ranges[count - 1].end - 1 : NO_ROW;
+    for (uint32_t k = frame_ranges(f, i, row, ranges); k-- > 0;) {
+        uint32_t end = choices_before(choices, ranges[k].end);
+        if (end > choices_before(choices, ranges[k].begin))
+            return chosen_row(choices, end - 1);
+    }
+    return NO_ROW;
 }
 
 static Status fill_nth(Run *run, const WindowItem *item, const Frame *f, uint32_t first,
@@ -153,6 +195,7 @@ static Status fill_nth(Run *run, const WindowItem *item, const Frame *f, uint32_
     const Vector *values, *numbers = NULL;
     WindowKind kind = item->expr->window->kind;
     uint32_t at[BATCH_ROWS_MAX];
+    Choices choices = choices_of(run, item);
 
     values = run_operand(run, run->worker->batch, &item->args[0]);
     if (kind == WINDOW_NTH_VALUE)
@@ -162,7 +205,7 @@ static Status fill_nth(Run *run, const WindowItem *item, const Frame *f, uint32_
         int32_t n = 1;
         at[i] = NO_ROW;
         if (kind == WINDOW_LAST_VALUE) {
-            at[i] = last_of_frame(f, i, row);
+            at[i] = last_of_frame(choices, f, i, row);
             continue;
         }
         if (numbers && vector_is_null(numbers, row))
@@ -172,7 +215,7 @@ static Status fill_nth(Run *run, const WindowItem *item, const Frame *f, uint32_
         if (n <= 0)
             FAIL(run->worker->ctx, E_INVALID_ARGUMENT_FOR_NTH_VALUE,
                  "argument of nth_value must be greater than zero");
-        at[i] = nth_of_frame(f, i, row, (uint64_t)n - 1);
+        at[i] = nth_of_frame(choices, f, i, row, (uint64_t)n - 1);
     }
     pick_rows(run->worker->batch, values, at, rows, out);
 done:

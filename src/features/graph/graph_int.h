@@ -44,7 +44,8 @@ Status graph_check_label(Session *session, FuncCall *call, const Datum *arg, Dat
 Status graph_add_table(Session *session, FuncCall *call, const Datum *arg, Datum *out);
 /* read.c. A set function leaves its GraphRows in call->state. */
 typedef struct GraphSession {
-    struct GraphReader *readers; /* of the active statements, innermost first */
+    struct GraphReader *readers;    /* of the active statements, innermost first */
+    struct CheckedSources *checked; /* by topology.c, most recently used first */
 } GraphSession;
 /* Releases what the traversals of the innermost active statement hold. */
 void graph_end_statement(const Session *session, GraphSession *state);

@@ -6,6 +6,7 @@
 // that has cost a fraction of loading it whole.
 #include "features/graph/graph_int.h"
 
+#include "catalog/partition/partition.h"
 #include "catalog/property/property.h"
 #include "catalog/security/policy.h"
 #include "exec/graph/cache.h"
@@ -18,21 +19,30 @@
 #define EXPLORED_SHARED_MAX  4096
 #define EXPLORED_QUERY_EDGES 4
 
-/* What a query's result depends on. */
-typedef struct Sources {
-    const Snapshot *snapshot;
-    Storage *storage;
-    bool is_private; /* to this statement */
-    Timestamp changed_ts;
-    StrBuf name;
-} Sources;
+#define CHECKED_MAX        8
+#define CHECKED_FILTER_MAX 1024 /* bytes */
+
+/* What the two queries of a topology read, and that the role may read it. Binding them takes longer
+   than a small search, so the session keeps this for as long as it would keep a plan. */
+typedef struct CheckedSources {
+    struct CheckedSources *next;
+    Scope *scope;
+    uint64_t plan_epoch, catalog_version;
+    Oid graph;
+    size_t filter_bytes; /* `name` begins with the types and the properties */
+    StrBuf name;         /* as in AdjacencyKey */
+    ARRAY(Oid) objects;
+    ARRAY(RelationId) relations;
+    bool is_private;     /* the result differs between roles or statements */
+    bool is_short_lived; /* another statement may read other relations */
+} CheckedSources;
 
 static void check_expr(void *arg, Expr **expr)
 {
-    ((Sources *)arg)->is_private |= !expr_is_immutable(*expr) || expr_has_subquery(*expr);
+    ((CheckedSources *)arg)->is_private |= !expr_is_immutable(*expr) || expr_has_subquery(*expr);
 }
 
-static void check_plan(Sources *sources, Plan *plan)
+static void check_plan(CheckedSources *sources, Plan *plan)
 {
     if (plan == NULL)
         return;
@@ -43,22 +53,19 @@ static void check_plan(Sources *sources, Plan *plan)
         sources->is_private |= plan->children[0] == NULL && plan->kind != PLAN_VALUES;
         return;
     }
-    const WriteSet *own = sources->snapshot->own;
     RelationId relation = plan->scan.table->relation_id;
 
-    sources->is_private |=
-        relation_is_sharded(relation) || plan->scan.table->definition ||
-        (own && (writeset_has_relation(own, relation) || writeset_has_load(own, relation)));
-    sources->changed_ts =
-        MAX(sources->changed_ts, storage_relation_changed(sources->storage, relation));
+    sources->is_private |= relation_is_sharded(relation) || plan->scan.table->definition;
+    array_push(sources->scope, &sources->relations, relation);
     strbuf_append(&sources->name, &relation, sizeof relation);
 }
 
-/* Also checks the caller's privileges and audits the read, which a cached result must not bypass.
- */
-static Status check_query(Session *session, Scope *scope, const AstNode *query, Sources *sources)
+/* Also checks the caller's privileges, which a cached result must not bypass. */
+static Status check_query(Session *session, Scope *scope, const AstNode *query,
+                          CheckedSources *sources)
 {
     Status st = OK;
+    const Catalog *catalog = session_catalog(session);
     PlannedStatement statement;
     BindEnv env;
 
@@ -69,13 +76,14 @@ static Status check_query(Session *session, Scope *scope, const AstNode *query, 
             FAIL(session_ctx(session), E_DATATYPE_MISMATCH,
                  "the ids of a graph must be of type bigint");
     }
-    session_audit_plan(session, &statement);
     check_plan(sources, statement.plan);
     for (uint32_t i = 0; i < statement.tables_count; i++) {
-        const Object *object = catalog_by_oid(session_catalog(session), statement.tables[i]);
-        sources->is_private |= object->version == UINT64_MAX ||
-                               catalog_is_temp(session_catalog(session), object) ||
+        const Object *object = catalog_by_oid(catalog, statement.tables[i]);
+        sources->is_private |= object->version == UINT64_MAX || catalog_is_temp(catalog, object) ||
                                property_is_true(object, PROPERTY_ROW_SECURITY);
+        /* The snapshot decides whether a partition that is being detached is read. */
+        sources->is_short_lived |= catalog_partition_key(catalog, scope, object->oid) != NULL;
+        array_push(sources->scope, &sources->objects, object->oid);
         strbuf_append(&sources->name, &object->oid, sizeof object->oid);
         strbuf_append(&sources->name, &object->version, sizeof object->version);
     }
@@ -100,14 +108,104 @@ struct Topology {
     const Graph *graph;
     Names types;
     Str properties;
-    KeySet avoided[2];   /* ids of vertices, and of edges */
-    AstNode *queries[2]; /* of all vertices, of all edges */
+    KeySet avoided[2]; /* ids of vertices, and of edges */
     bool is_private;
     AdjacencyKey key;
     Adjacency *whole;
     int64_t budget; /* left for exploring */
     NestedQuery *lookup, *steps[2];
 };
+
+/* The query of all vertices, or of all edges. */
+static AstNode *whole_query(const Topology *t, Scope *scope, bool of_edges)
+{
+    return of_edges ? cypher_edge_ids(scope, t->graph, t->types, t->properties)
+                    : cypher_vertex_ids(scope, t->graph);
+}
+
+/* Takes the entry for the topology out of the session's list, and drops those that are of no more
+   use. NULL if there is none. */
+static CheckedSources *take_checked(const Topology *t, Str types, GraphSession *state)
+{
+    uint64_t version = catalog_version(session_catalog(t->session));
+    uint32_t kept = 0;
+
+    for (CheckedSources **link = &state->checked, *s; (s = *link);) {
+        if (s->catalog_version == version && s->plan_epoch == session_plan_epoch(t->session) &&
+            s->graph == t->graph->schema->object.oid &&
+            s->filter_bytes == types.len + t->properties.len &&
+            str_equal(str_make(strbuf_str(&s->name).ptr, types.len), types) &&
+            str_equal(str_make(strbuf_str(&s->name).ptr + types.len, t->properties.len),
+                      t->properties)) {
+            *link = s->next;
+            return s;
+        }
+        if (s->catalog_version == version && ++kept < CHECKED_MAX) {
+            link = &s->next;
+        } else {
+            *link = s->next;
+            scope_close(s->scope);
+        }
+    }
+    return NULL;
+}
+
+static Status check_sources(const Topology *t, Str types, CheckedSources **out)
+{
+    Status st = OK;
+    Session *session = t->session;
+    Scope *scope = scope_open(session_scope(session), "graph sources");
+    CheckedSources *sources = scope_new(scope, CheckedSources);
+
+    *sources = (CheckedSources){.scope = scope,
+                                .plan_epoch = session_plan_epoch(session),
+                                .catalog_version = catalog_version(session_catalog(session)),
+                                .graph = t->graph->schema->object.oid,
+                                .filter_bytes = types.len + t->properties.len};
+    sources->is_short_lived = sources->filter_bytes > CHECKED_FILTER_MAX;
+    strbuf_init_in(&sources->name, scope);
+    strbuf_append_str(&sources->name, types);
+    strbuf_append_str(&sources->name, t->properties);
+    for (uint32_t i = 0; i < 2; i++)
+        TRY(check_query(session, t->scope, whole_query(t, t->scope, i), sources));
+    *out = sources;
+done:
+    if (st != OK)
+        scope_close(scope);
+    return st;
+}
+
+/* Checks and audits the read, and finds out whether and under which key it can be shared. */
+static Status identify(Topology *t, Str types)
+{
+    Session *session = t->session;
+    GraphSession *state = session_feature(session, &graph_feature);
+    const Snapshot *snapshot = &nested_frame(session)->inherited;
+    const WriteSet *own = snapshot->own;
+    CheckedSources *sources = take_checked(t, types, state);
+    Status st = sources ? OK : check_sources(t, types, &sources);
+
+    if (st != OK)
+        return st;
+    for (uint32_t i = 0; i < sources->objects.count; i++)
+        session_audit_access(session, sources->objects.data[i], AUDIT_READ);
+    t->is_private |= sources->is_private;
+    t->key = (AdjacencyKey){str_copy(t->scope, strbuf_str(&sources->name)), 0, snapshot->read_ts};
+    for (uint32_t i = 0; i < sources->relations.count; i++) {
+        RelationId relation = sources->relations.data[i];
+        t->is_private |=
+            own && (writeset_has_relation(own, relation) || writeset_has_load(own, relation));
+        t->key.changed_ts = MAX(t->key.changed_ts,
+                                storage_relation_changed(session_node(session)->storage, relation));
+    }
+    if (sources->is_private || sources->is_short_lived) {
+        scope_close(sources->scope);
+    } else {
+        sources->next = state->checked;
+        state->checked = sources;
+    }
+    return OK;
+}
 
 static int64_t exploring_budget(const Topology *t)
 {
@@ -148,7 +246,6 @@ Status topology_open(Session *session, Scope *scope, const Graph *graph, Str typ
     Status st = OK;
     const NestedFrame *frame = nested_frame(session);
     Topology *t = *out = scope_new(scope, Topology);
-    Sources sources = {.snapshot = &frame->inherited, .storage = session_node(session)->storage};
     bool avoids = ag_kind(filter) == AG_LIST;
     Str properties = avoids ? ag_item(filter, 0) : filter;
 
@@ -156,29 +253,20 @@ Status topology_open(Session *session, Scope *scope, const Graph *graph, Str typ
     if (avoids)
         TRY(read_avoided(t, filter));
     /* A serializable transaction must record its reads. */
-    sources.is_private = t->avoided[0].count || t->avoided[1].count || !frame->inherits ||
-                         frame->inherited.observer || txn_past(session_txn(session));
-    strbuf_append_str(&sources.name, types);
-    strbuf_append_str(&sources.name, properties);
+    t->is_private = t->avoided[0].count || t->avoided[1].count || !frame->inherits ||
+                    frame->inherited.observer || txn_past(session_txn(session));
     for (Str items = ag_items(types), type; ag_next(&items, &type);) {
         if (ag_kind(type) != AG_STRING)
             FAIL(session_ctx(session), E_INVALID_PARAMETER_VALUE,
                  "the types of a traversal must be strings");
         array_push(scope, &t->types, ag_string(type));
     }
-    t->queries[0] = cypher_vertex_ids(scope, graph);
-    t->queries[1] = cypher_edge_ids(scope, graph, t->types, properties);
-    for (uint32_t i = 0; i < 2; i++)
-        TRY(check_query(session, scope, t->queries[i], &sources));
-    t->is_private = sources.is_private;
-    t->key = (AdjacencyKey){str_copy(scope, strbuf_str(&sources.name)), sources.changed_ts,
-                            frame->inherited.read_ts};
+    TRY(identify(t, types));
     if (!t->is_private)
         t->whole = adjacency_cache_get(node_feature(session_node(session), &graph_feature), scope,
                                        &t->key);
     t->budget = t->whole ? 0 : exploring_budget(t);
 done:
-    strbuf_free(&sources.name);
     return st;
 }
 
@@ -212,7 +300,7 @@ static Status load_whole(Topology *t)
 
     for (uint32_t i = 0; i < 2; i++) {
         NestedResult result = {.scope = scope, .sink = &(ExecSink){load_batch, &(Load){t, whole}}};
-        TRY(graph_run(session, graph_query(scope, t->queries[i]), NULL, 0, &result));
+        TRY(graph_run(session, graph_query(scope, whole_query(t, scope, i)), NULL, 0, &result));
     }
     TRY(adjacency_finish(session_ctx(session), whole));
     if (!t->is_private)

@@ -5,14 +5,19 @@
 #include "func/index/cells.h"
 
 #include "os/thread.h"
+#include "types/contrib/cube.h"
 #include "types/geometry/shape.h"
+
+#include <float.h>
 
 #define FRACTION_BITS   20
 #define SIGN            (UINT64_C(1) << 63)
 /* Beyond the tolerance of the geometric operators, and beyond rounding. */
 #define MARGIN          1e-5
 #define RELATIVE_MARGIN 1e-12
-#define CLASSES_MAX     8
+/* Of a shape's size. The operators find the nearest point of a long edge only roughly. */
+#define EDGE_MARGIN     (1.0 / 64)
+#define CLASSES_MAX     9
 
 // --- positions ----------------------------------------------------------------------------------
 
@@ -45,19 +50,23 @@ static unsigned __int128 spread(uint64_t bits)
     return (unsigned __int128)high << 64 | low;
 }
 
-/* The inverse of spread. */
-static uint64_t even_bits(unsigned __int128 bits)
+static inline uint64_t even_bits_of_word(uint64_t bits)
 {
-    uint64_t high = (uint64_t)(bits >> 64) & runs[0], low = (uint64_t)bits & runs[0];
-
-    for (int i = 0; i <= 4; i++) {
-        high = (high | high >> (1 << i)) & runs[i + 1];
-        low = (low | low >> (1 << i)) & runs[i + 1];
-    }
-    return high << 32 | low;
+    bits &= runs[0];
+    bits = (bits | bits >> 1) & runs[1];
+    bits = (bits | bits >> 2) & runs[2];
+    bits = (bits | bits >> 4) & runs[3];
+    bits = (bits | bits >> 8) & runs[4];
+    return (bits | bits >> 16) & runs[5];
 }
 
-static unsigned __int128 last_position(Cell cell)
+/* The inverse of spread. */
+static ALWAYS_INLINE uint64_t even_bits(unsigned __int128 bits)
+{
+    return even_bits_of_word((uint64_t)(bits >> 64)) << 32 | even_bits_of_word((uint64_t)bits);
+}
+
+unsigned __int128 cell_last_position(Cell cell)
 {
     return cell.bits == CELL_BITS ? cell.position
                                   : cell.position | ~(unsigned __int128)0 >> cell.bits;
@@ -77,9 +86,21 @@ Cell cell_half(Cell cell, bool is_upper)
     return cell;
 }
 
+Cell cell_around(Cell a, Cell b)
+{
+    unsigned __int128 differs = a.position ^ b.position;
+    uint64_t high = (uint64_t)(differs >> 64), low = (uint64_t)differs;
+
+    if (differs == 0)
+        return a;
+    a.bits = (uint8_t)(high ? __builtin_clzll(high) : 64 + __builtin_clzll(low));
+    a.position &= ~(~(unsigned __int128)0 >> a.bits);
+    return a;
+}
+
 Str cell_term(Cell cell, bool is_last, char room[static CELL_TERM_BYTES])
 {
-    unsigned __int128 position = is_last ? last_position(cell) : cell.position;
+    unsigned __int128 position = is_last ? cell_last_position(cell) : cell.position;
 
     room[0] = room[1] = 0;
     room[2] = (char)cell.size_class;
@@ -88,49 +109,93 @@ Str cell_term(Cell cell, bool is_last, char room[static CELL_TERM_BYTES])
     return str_make(room, CELL_TERM_BYTES);
 }
 
-bool cell_of_term(Str term, Cell *out)
-{
-    if (term.len != CELL_TERM_BYTES || term.ptr[0] || term.ptr[1])
-        return false;
-    *out = (Cell){.size_class = (uint8_t)term.ptr[2], .bits = CELL_BITS};
-    for (uint32_t i = 3; i < CELL_TERM_BYTES; i++)
-        out->position = out->position << 8 | (uint8_t)term.ptr[i];
-    return true;
-}
-
 // --- distances ----------------------------------------------------------------------------------
+
+/* Far faster than ldexp. REQUIRES: the result is a normal number. */
+static double power_of_two(int exponent)
+{
+    uint64_t bits = (uint64_t)(exponent + DBL_MAX_EXP - 1) << (DBL_MANT_DIG - 1);
+    double power;
+
+    memcpy(&power, &bits, sizeof power);
+    return power;
+}
 
 /* How far the values of a class reach from their centres, along each axis. */
 static double reach_of(uint8_t size_class)
 {
     if (size_class == CELL_SIZE_MAX)
         return INFINITY;
-    return size_class ? ldexp(1, 2 * size_class - FRACTION_BITS) : 0;
+    return size_class ? power_of_two(2 * size_class - FRACTION_BITS) : 0;
 }
 
-static double gap_to(uint64_t first, uint64_t last, double reach, double coordinate)
+/* The greatest with the same first bits. */
+static uint64_t last_coordinate(uint64_t first, uint32_t bits)
 {
-    double low = first == 0 ? -INFINITY : coordinate_of(first);
-    double high = last == UINT64_MAX ? INFINITY : coordinate_of(last + 1);
+    return bits == 64 ? first : first | UINT64_MAX >> bits;
+}
+
+static ALWAYS_INLINE double start_of(uint64_t first)
+{
+    return first == 0 ? -INFINITY : coordinate_of(first);
+}
+
+static ALWAYS_INLINE double end_of(uint64_t last)
+{
+    return last == UINT64_MAX ? INFINITY : coordinate_of(last + 1);
+}
+
+CellBounds cell_bounds(Cell cell)
+{
+    double reach = reach_of(cell.size_class) * (1 + RELATIVE_MARGIN);
+    uint64_t x = even_bits(cell.position >> 1), y = even_bits(cell.position);
+
+    return (CellBounds){.low = {start_of(x) - reach, start_of(y) - reach},
+                        .high = {end_of(last_coordinate(x, (cell.bits + 1u) / 2)) + reach,
+                                 end_of(last_coordinate(y, cell.bits / 2u)) + reach}};
+}
+
+static ALWAYS_INLINE double gap_to(double low, double high, double coordinate)
+{
     double gap = MAX(low - coordinate, coordinate - high);
 
-    return MAX(gap - reach - MARGIN - RELATIVE_MARGIN * (fabs(gap) + fabs(coordinate)), 0);
+    return MAX(gap - MARGIN - RELATIVE_MARGIN * (fabs(gap) + fabs(coordinate)), 0);
 }
 
-double cell_distance(Cell cell, Point point)
+double cell_bounds_distance(const CellBounds *bounds, Point point)
 {
-    unsigned __int128 last = last_position(cell);
-    double reach = reach_of(cell.size_class);
+    double across = gap_to(bounds->low.x, bounds->high.x, point.x);
+    double up = gap_to(bounds->low.y, bounds->high.y, point.y);
+    double square = across * across + up * up;
 
-    if (cell.bits == 0 || isinf(reach))
-        return 0;
-    return hypot(gap_to(even_bits(cell.position >> 1), even_bits(last >> 1), reach, point.x),
-                 gap_to(even_bits(cell.position), even_bits(last), reach, point.y));
+    return LIKELY(isfinite(square)) ? sqrt(square) : hypot(across, up);
+}
+
+uint32_t cell_cover(const CellTarget *target, double radius, uint8_t size_class,
+                    Cell out[static CELL_COVER_MAX])
+{
+    Point centre = target->centre;
+    double extent = radius + target->radius + reach_of(size_class);
+
+    /* Twice what gap_to allows for, so that the rounding here is covered too. */
+    extent += 2 * (MARGIN + RELATIVE_MARGIN * (extent + MAX(fabs(centre.x), fabs(centre.y))));
+    uint64_t x[] = {fixed_point(centre.x - extent), fixed_point(centre.x + extent)};
+    uint64_t y[] = {fixed_point(centre.y - extent), fixed_point(centre.y + extent)};
+    uint32_t bits = (uint32_t)__builtin_clzll(MAX(x[1] - x[0], y[1] - y[0]) | 1), count = 0;
+
+    /* A cell with so many bits of each coordinate is wider than the square. */
+    uint64_t mask = ~(UINT64_MAX >> bits);
+    for (int i = 0; i <= ((x[0] ^ x[1]) & mask ? 1 : 0); i++) {
+        for (int k = 0; k <= ((y[0] ^ y[1]) & mask ? 1 : 0); k++)
+            out[count++] = (Cell){spread(x[i] & mask) << 1 | spread(y[k] & mask), size_class,
+                                  (uint8_t)(2 * bits)};
+    }
+    return count;
 }
 
 double cell_clearance(Cell cell)
 {
-    return ldexp(1, (int)(CELL_BITS - cell.bits) / 2 - FRACTION_BITS) -
+    return power_of_two((int)(CELL_BITS - cell.bits) / 2 - FRACTION_BITS) -
            2 * (reach_of(cell.size_class) + MARGIN);
 }
 
@@ -141,21 +206,46 @@ static bool is_finite(Point point)
     return isfinite(point.x) && isfinite(point.y);
 }
 
-static Cell cell_of_shape(const Shape *shape)
+static bool is_cube(const Datum *value)
 {
-    Box box = shape_bounds(shape);
-    bool is_bounded = is_finite(box.low) && is_finite(box.high);
-    uint8_t size_class = 0;
+    return type_info(value->type.oid)->ops == &cube_ops;
+}
 
-    for (uint32_t i = 0; shape->type == OID_POLYGON && i < shape->count; i++)
-        is_bounded &= is_finite(shape_point(shape, i));
-    if (!is_bounded)
-        return cell_at((Point){0, 0}, CELL_SIZE_MAX);
-    if (shape->type == OID_POINT)
-        return cell_at(box.low, 0);
-    Point centre = {box.low.x / 2 + box.high.x / 2, box.low.y / 2 + box.high.y / 2};
+/* False unless they are finite. */
+static bool find_bounds(const Datum *value, Box *out)
+{
+    bool is_bounded = true;
+
+    if (is_cube(value)) {
+        Cube cube;
+
+        cube_unpack(datum_str(value), &cube);
+        for (uint32_t i = 0; i < MIN(cube.dimensions, 2u); i++)
+            is_bounded &= isfinite(cube.first[i]) && isfinite(cube.second[i]);
+        out->low = (Point){cube_low(&cube, 0), cube_low(&cube, 1)};
+        out->high = (Point){cube_high(&cube, 0), cube_high(&cube, 1)};
+        return is_bounded;
+    }
+    Shape shape = shape_of(value);
+
+    *out = shape_bounds(&shape);
+    for (uint32_t i = 0; shape.type == OID_POLYGON && i < shape.count; i++)
+        is_bounded &= is_finite(shape_point(&shape, i));
+    return is_bounded && is_finite(out->low) && is_finite(out->high);
+}
+
+static Point centre_of(Box box)
+{
+    return (Point){box.low.x / 2 + box.high.x / 2, box.low.y / 2 + box.high.y / 2};
+}
+
+static Cell cell_of_box(Box box)
+{
+    Point centre = centre_of(box);
     double reach = MAX(MAX(box.high.x - centre.x, centre.x - box.low.x),
                        MAX(box.high.y - centre.y, centre.y - box.low.y));
+    uint8_t size_class = 0;
+
     while (reach_of(size_class) < reach)
         size_class++;
     return cell_at(centre, size_class);
@@ -163,14 +253,51 @@ static Cell cell_of_shape(const Shape *shape)
 
 static Status cell_extract(FuncCall *call, const Datum *value, Terms *out)
 {
-    Shape shape = shape_of(value);
-    Cell cell = cell_of_shape(&shape);
     char room[CELL_TERM_BYTES];
+    Box box;
+    bool is_bounded = find_bounds(value, &box),
+         is_point = !is_cube(value) && shape_of(value).type == OID_POINT;
     Status st = point_terms.extract(call, value, out);
 
-    if (st != OK || (shape.type == OID_POINT && cell.size_class == CELL_SIZE_MAX))
+    if (st != OK || (is_point && !is_bounded))
         return st;
+    Cell cell = cell_at((Point){0, 0}, CELL_SIZE_MAX);
+    if (is_bounded)
+        cell = is_point ? cell_at(box.low, 0) : cell_of_box(box);
     return terms_add(call, out, cell_term(cell, false, room));
+}
+
+Oid cell_target_type(Oid type)
+{
+    return type == OID_CUBE ? OID_CUBE : OID_POINT;
+}
+
+bool cell_target_of(const Datum *operand, CellTarget *out)
+{
+    Box box;
+
+    if (!find_bounds(operand, &box))
+        return false;
+    out->centre = centre_of(box);
+    out->radius = hypot(box.high.x - box.low.x, box.high.y - box.low.y) * (0.5 + RELATIVE_MARGIN);
+    out->blur = out->radius + RELATIVE_MARGIN * MAX(fabs(out->centre.x), fabs(out->centre.y));
+    return isfinite(out->radius);
+}
+
+bool cell_value_is_beyond(const Datum *value, const CellTarget *target, double radius)
+{
+    Point centre = target->centre;
+    Box box;
+
+    if (isinf(radius) || !find_bounds(value, &box))
+        return false;
+    double across = MAX(MAX(box.low.x - centre.x, centre.x - box.high.x), 0);
+    double up = MAX(MAX(box.low.y - centre.y, centre.y - box.high.y), 0);
+    double gap = sqrt(across * across + up * up);
+    double size = (box.high.x - box.low.x) + (box.high.y - box.low.y);
+    double margin = 2 * (MARGIN + RELATIVE_MARGIN * (gap + fabs(centre.x) + fabs(centre.y)));
+
+    return isfinite(gap) && gap - margin - size * EDGE_MARGIN > radius + target->radius;
 }
 
 static Status cell_search(FuncCall *call, const char *op, const Datum *operand, TermSearch *out)
@@ -188,7 +315,7 @@ static void make_twins(void)
     const OpClass *classes = opclass_rows(&count);
 
     for (uint32_t i = 0; i < count; i++) {
-        if (classes[i].terms != &point_terms || classes[i].extension)
+        if (classes[i].terms != &point_terms)
             continue;
         ASSERT(made < CLASSES_MAX);
         twins[made] = classes[i];

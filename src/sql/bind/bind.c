@@ -269,6 +269,15 @@ static bool changes_rows(const AstNode *node)
     return false;
 }
 
+/* A partition can be bound late only in a statement that is run as one with routines. */
+static void allow_late_binding(const Binder *b, PlannedStatement *out)
+{
+    for (uint32_t i = 0; b->survey && i < b->survey->forecast_routings.count; i++) {
+        b->survey->forecast_routings.data[i]->expects_no_routines = !b->runs_routines;
+        out->runs_routines = true;
+    }
+}
+
 Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
                      PartitionSurvey *survey, PlannedStatement *out)
 {
@@ -298,6 +307,7 @@ Status bind_surveyed(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statem
     out->reads_only = !b.writes;
     out->cursor_keys = b.cursor_keys;
     out->runs_routines = b.runs_routines;
+    allow_late_binding(&b, out);
     out->reads_outside = b.reads_outside;
     out->procedure = b.procedure;
     plan_note_catalog(out, env->catalog);

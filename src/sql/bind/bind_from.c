@@ -2,6 +2,7 @@
 //
 // FROM: its items bound from left to right and joined. A LATERAL item may look at those before it;
 // if it does, the join is dependent.
+#include "sql/bind/analytic/analytic.h"
 #include "sql/bind/query_int.h"
 
 Plan *bind_join_plan(Binder *b, Level *level, JoinType type, Plan *left, Plan *right)
@@ -82,8 +83,7 @@ done:
 
 Status bind_from_item(Binder *b, Level *level, const AstNode *node, Plan **out)
 {
-    if (node->kind != AST_JOIN && ++b->sources_bound > LOOP_SOURCES_MAX && b->env->on_loop)
-        return error_raise(b->ctx, STATUS_TO_POOL, "too many joins to plan on the event loop");
+    uint32_t sources_before = b->sources_bound;
     Status st = bind_enter(b, node->location);
 
     if (st != OK)
@@ -95,10 +95,16 @@ Status bind_from_item(Binder *b, Level *level, const AstNode *node, Plan **out)
         st = bind_range_function(b, level, (const AstRangeFunction *)node, out);
         break;
     case AST_JOIN: st = bind_join(b, level, (const AstJoin *)node, out); break;
+    case AST_RESHAPE: st = bind_reshape(b, level, (const AstReshape *)node, out); break;
     case AST_TABLE_SAMPLE: st = bind_sample(b, level, (const AstTableSample *)node, out); break;
     default: st = error_raise(b->ctx, E_INTERNAL, "%s in FROM", ast_kind_name(node->kind)); break;
     }
     bind_leave(b);
+    /* A join, a view or a subquery counts as the sources inside it, and as at least one. */
+    if (b->sources_bound == sources_before)
+        b->sources_bound++;
+    if (st == OK && b->sources_bound > LOOP_SOURCES_MAX && b->env->on_loop)
+        return error_raise(b->ctx, STATUS_TO_POOL, "too many joins to plan on the event loop");
     return st;
 }
 

@@ -235,6 +235,7 @@ Status bind_grouping(Binder *b, Level *level, const AstGrouping *ast, Expr **out
     switch (level->clause) {
     case CLAUSE_TARGETS:
     case CLAUSE_HAVING:
+    case CLAUSE_QUALIFY:
     case CLAUSE_ORDER:
     case CLAUSE_WINDOW:
     case CLAUSE_DISTINCT_ON: break;

@@ -127,6 +127,7 @@ struct Level {
     AstList locking;
     AstNode *where; /* with the items that it filters, for excluding partitions */
     AstList filtered;
+    const AstList *aliases;          /* the select list, while QUALIFY may use its names */
     struct InheritedLock *inherited; /* an enclosing query locks this one's rows */
     ARRAY(AggEntry) aggs;
     ARRAY(SetEntry) sets;
@@ -184,7 +185,7 @@ typedef struct Binder {
     uint32_t ctes_next;
     uint32_t depth;
     uint64_t nodes_bound;
-    uint32_t sources_bound; /* items of FROM other than joins */
+    uint32_t sources_bound; /* items of FROM that contain no others */
     uint64_t nodes_repeated;
     uint32_t views_depth;
     const View *view;            /* whose text is being bound: it knows what its names mean */

@@ -4,6 +4,7 @@
 // item of its own: unqualified names are looked up there, qualified ones still in its sides unless
 // the join has an alias.
 #include "sql/bind/access.h"
+#include "sql/bind/analytic/analytic.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
@@ -158,8 +159,9 @@ static Status merge_columns(Binder *b, const JoinSides *sides, Expr *left, Expr 
         bool left_fits = left->type.oid == common && bind_reported_typmod(left) == typmod;
         bool right_fits = right->type.oid == common && bind_reported_typmod(right) == typmod;
         /* An inner join prefers the side that needs no cast. */
-        bool takes_right = sides->ast->type == AST_JOIN_RIGHT ||
-                           (sides->ast->type == AST_JOIN_INNER && !left_fits && right_fits);
+        bool are_equal = sides->ast->type == AST_JOIN_INNER && !sides->ast->asof;
+        bool takes_right =
+            sides->ast->type == AST_JOIN_RIGHT || (are_equal && !left_fits && right_fits);
         Expr *side = takes_right ? right : left;
         TRY(bind_coerce(b, side, sql_type(common), CAST_IMPLICIT, side->location, out));
         if (bind_reported_typmod(*out) != typmod) {
@@ -198,6 +200,12 @@ static Status equate(Binder *b, JoinSides *sides, Str column, Expr *both[2], Ast
     Expr *equal;
 
     resolved->items[resolved->count++] = column;
+    /* The last column of an as-of join is the one that it orders by. */
+    if (sides->ast->asof && str_equal(column, sides->merged.items[sides->merged.count - 1])) {
+        TRY(bind_apply_op(b, STR(">="), both[0], both[1], location, &equal));
+        array_push(b->scope, &sides->plan->join.conditions, equal);
+        return OK;
+    }
     TRY(bind_find_user_operator(b, &name, both[0], both[1], location, &op));
     if (op) {
         resolved->items[resolved->count++] = stored_object_name(b->scope, &op->head.object).schema;
@@ -328,12 +336,16 @@ static void add_using_alias(Binder *b, Level *level, const JoinSides *sides)
 Status bind_join(Binder *b, Level *level, const AstJoin *ast, Plan **out)
 {
     Status st = OK;
-    JoinSides sides = {.ast = ast};
+    JoinSides sides = {0};
 
+    TRY(bind_reread_asof_alias(b, level, ast, &sides.ast));
+    ast = sides.ast;
     TRY(bind_sides(b, level, &sides));
     TRY(bind_on(b, level, &sides));
     if (ast->natural || ast->using_columns.count > 0)
         TRY(bind_using(b, &sides));
+    if (ast->asof)
+        TRY(bind_asof_join(b, level, ast, sides.plan));
     TRY(mark_nullable(b, level, &sides));
     add_using_alias(b, level, &sides);
     TRY(add_join_item(b, level, &sides));

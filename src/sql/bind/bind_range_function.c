@@ -371,7 +371,7 @@ static bool needs_expansion(const Binder *b, const AstRangeFunction *ast, const 
 }
 
 /* Binds the level's last item anew, with the columns of its composite values. */
-static Status bind_expanded_sets(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
+static Status bind_replacements(Binder *b, Level *level, const AstRangeFunction *ast, Plan **out)
 {
     Status st = OK;
     AstRangeFunction *expanded = as_rows_from(b, ast);
@@ -385,7 +385,7 @@ static Status bind_expanded_sets(Binder *b, Level *level, const AstRangeFunction
         return bind_unsupported(b, ast->node.location,
                                 "storing an unnest of several arrays whose row types have fewer "
                                 "than two columns is");
-    u64map_put(b->env->trace->expanded_sets, (uintptr_t)ast, expanded);
+    u64map_put(b->env->trace->replacements, (uintptr_t)ast, expanded);
 done:
     return st;
 }
@@ -414,7 +414,7 @@ static Status bind_rows_from(Binder *b, Level *level, const AstRangeFunction *as
         TRY(number_rows(b, item));
     TRY(bind_unlocked(b, level, item, out));
     if (needs_expansion(b, ast, array_last(&level->items)))
-        return bind_expanded_sets(b, level, ast, out);
+        return bind_replacements(b, level, ast, out);
     TRY(bind_apply_alias(b, array_last(&level->items), ast->alias, ast->node.location));
 done:
     return st;

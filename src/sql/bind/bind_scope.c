@@ -2,6 +2,7 @@
 //
 // Names in sight: levels, FROM items, and the look-up of columns through them, with PostgreSQL's
 // rules of visibility (parse_relation.c) and its errors.
+#include "sql/bind/analytic/analytic.h"
 #include "sql/bind/query_int.h"
 
 #include "catalog/acl.h"
@@ -39,6 +40,14 @@ const char *bind_qualified_name(Binder *b, Str item, Str column)
 {
     StrBuf buf;
 
+    /* Each column of each source gets a name, and nearly none needs quotes. */
+    if (item.len > 0 && quote_is_plain(item) && quote_is_plain(column)) {
+        char *plain = scope_alloc(b->scope, item.len + column.len + 2);
+        memcpy(plain, item.ptr, item.len);
+        plain[item.len] = '.';
+        memcpy(plain + item.len + 1, column.ptr, column.len);
+        return plain;
+    }
     strbuf_init(&buf);
     if (item.len > 0) {
         sql_quote_identifier(&buf, item);
@@ -602,6 +611,12 @@ Status bind_column_ref(Binder *b, Level *level, const AstColumnRef *ref, Expr **
 
     if (ref->star)
         return ref_to_row(b, level, ref, out);
+    if (level->aliases) {
+        Status st = bind_output_alias(b, level, ref, out);
+
+        if (st != OK || *out)
+            return st;
+    }
     switch (ref->path.count) {
     case 1: return ref_by_name(b, level, path[0], location, out);
     case 2:

@@ -3,6 +3,7 @@
 // SELECT: its clauses are bound in PostgreSQL's order (which decides the error that shows), then
 // the plan is put together: FROM, WHERE, aggregate, HAVING, set-returning functions, projection
 // and what bind_tail.c adds.
+#include "sql/bind/analytic/analytic.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/types/bind_collation.h"
 
@@ -10,7 +11,7 @@ typedef struct Select {
     const AstSelect *ast;
     Level *level;
     Plan *from;
-    Expr *where, *having;
+    Expr *where, *having, *qualify;
     Tail tail;
     Grouping grouping;
     bool aggregated;
@@ -49,10 +50,16 @@ static Status bind_clauses(Binder *b, Select *select)
         TRY(bind_condition(b, level, CLAUSE_HAVING, ast->having, "HAVING", &select->having));
     TRY(bind_order(b, level, &ast->order, false, &select->tail.targets, &select->tail.order));
     select->grouping.level = level;
-    TRY(bind_group(b, ast, &select->tail.targets, &select->grouping));
+    TRY(bind_group_or_all(b, ast, &select->tail.targets, &select->grouping));
     TRY(bind_tail_clauses(b, level, &select->tail));
+    if (ast->qualify)
+        TRY(bind_qualify(b, level, ast, &select->qualify));
     TRY(bind_windows(b, level));
-    select->aggregated = ast->group.count > 0 || ast->having != NULL || level->aggs.count > 0;
+    /* GROUP BY ALL may stand for nothing. */
+    bool has_groups = select->grouping.groups.count > 0 ||
+                      (ast->group.count > 0 && !ast_is(ast->group.items[0], AST_STAR));
+
+    select->aggregated = has_groups || ast->having != NULL || level->aggs.count > 0;
     if (level->groupings.count && select->grouping.sets.count)
         select->grouping.set_column = bind_new_column(b, level);
 done:
@@ -112,6 +119,8 @@ static Status regroup_all(Binder *b, Select *select)
         TRY(bind_regroup(b, &select->grouping, &select->tail.targets.data[i].expr));
     if (select->having)
         TRY(bind_regroup(b, &select->grouping, &select->having));
+    if (select->qualify)
+        TRY(bind_regroup(b, &select->grouping, &select->qualify));
     TRY(bind_regroup_windows(b, &select->grouping));
 done:
     return st;
@@ -133,6 +142,31 @@ static void drop_volatile_targets(Binder *b, Select *select)
         if (expr_is_volatile(target->expr))
             target->expr = expr_null(b->scope, target->expr->type);
     }
+}
+
+static Status fill_gaps(Binder *b, Select *select, Plan **plan)
+{
+    Level *level = select->level;
+    GapfillClauses clauses = {.where = select->where, .having = select->having};
+
+    for (uint32_t i = 0; i < select->tail.targets.count; i++)
+        array_push(b->scope, &clauses.above, &select->tail.targets.data[i].expr);
+    for (uint32_t i = 0; i < level->sets.count; i++)
+        array_push(b->scope, &clauses.above, &level->sets.data[i].call);
+    for (uint32_t i = 0; i < level->window_calls.count; i++)
+        array_push(b->scope, &clauses.above, &level->window_calls.data[i].call);
+    for (uint32_t i = 0; i < level->windows.count; i++) {
+        Window *window = &level->windows.data[i];
+
+        for (uint32_t k = 0; k < window->partition_count; k++)
+            array_push(b->scope, &clauses.above, &window->partition[k].expr);
+        for (uint32_t k = 0; k < window->order_count; k++)
+            array_push(b->scope, &clauses.above, &window->order[k].expr);
+    }
+    if (select->qualify)
+        array_push(b->scope, &clauses.above, &select->qualify);
+    select->having = NULL;
+    return bind_gapfill(b, level, &clauses, plan);
 }
 
 Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unknown,
@@ -161,6 +195,8 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     plan = bind_sets_plan(b, &early, bind_filter(b, plan, select.where));
     if (select.aggregated)
         plan = bind_aggregate_plan(b, &select.grouping, plan);
+    if (bind_has_gapfill(&select.grouping))
+        TRY(fill_gaps(b, &select, &plan));
     TRY(bind_grouping_plan(b, &select.grouping, &plan));
     plan = bind_filter(b, plan, select.having);
     ExprList keys = window_keys(b, level);
@@ -169,6 +205,7 @@ Status bind_select(Binder *b, Level *level, const AstSelect *ast, bool keep_unkn
     plan = bind_sets_plan(b, &windowed, plan);
     plan = bind_share_window_keys(b, level, &select.tail.targets, plan);
     TRY(bind_window_plan(b, level, &plan));
+    plan = bind_filter(b, plan, select.qualify);
     TRY(bind_tail_plan(b, level, &select.tail, plan, out));
 done:
     return st;

@@ -3,6 +3,7 @@
 // Records the binder's decisions for stored definitions, and reads their literals; see
 // bind_stored.h. One thread.
 #include "sql/bind/bind_stored.h"
+#include "sql/bind/analytic/analytic.h"
 
 #include "base/settings.h"
 #include "sql/bind/types/bind_domain_of.h"
@@ -104,9 +105,8 @@ static Str origin_of(const Level *level, const RangeColumn *column)
     return (Str){0};
 }
 
-/* NULL if no name means just this column. */
-static AstNode *reference_to(Binder *b, const Level *level, const RangeItem *item,
-                             const RangeColumn *column)
+AstNode *bind_reference_to(Binder *b, const Level *level, const RangeItem *item,
+                           const RangeColumn *column)
 {
     AstColumnRef *ref = ast_new(b->scope, AST_COLUMN_REF, AstColumnRef, -1);
     Str *path = scope_new_array(b->scope, Str, 3);
@@ -126,7 +126,7 @@ static AstNode *reference_to(Binder *b, const Level *level, const RangeItem *ite
     return &ref->node;
 }
 
-void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32_t location)
+void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, const AstColumnRef *star)
 {
     BindTrace *trace = trace_of(b);
     ARRAY(AstNode *) columns = {0};
@@ -136,9 +136,9 @@ void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32
     for (uint32_t i = 0; i < (only ? 1 : level->items.count); i++) {
         const RangeItem *item = only ? only : level->items.data[i];
         for (uint32_t k = 0; (only || item->cols_visible) && k < item->columns_count; k++) {
-            if (item->columns[k].skips_star)
+            if (!bind_star_includes(level, star, &item->columns[k]))
                 continue;
-            AstNode *ref = reference_to(b, level, item, &item->columns[k]);
+            AstNode *ref = bind_reference_to(b, level, item, &item->columns[k]);
             if (ref == NULL)
                 return;
             array_push(b->scope, &columns, ref);
@@ -146,7 +146,15 @@ void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32
     }
     AstList *list = scope_new(b->scope, AstList);
     *list = (AstList){columns.data, columns.count};
-    u64map_put(trace->stars, trace_key(location), list);
+    u64map_put(trace->stars, trace_key(star->node.location), list);
+}
+
+void bind_trace_replacement(Binder *b, const AstNode *node, AstNode *replacement)
+{
+    BindTrace *trace = trace_of(b);
+
+    if (trace)
+        u64map_put(trace->replacements, (uintptr_t)node, replacement);
 }
 
 void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common)
@@ -269,7 +277,7 @@ void bind_trace_column(Binder *b, const Level *level, const RangeItem *item,
 {
     BindTrace *trace = trace_of(b);
     AstNode *ref =
-        trace && trace->columns && location >= 0 ? reference_to(b, level, item, column) : NULL;
+        trace && trace->columns && location >= 0 ? bind_reference_to(b, level, item, column) : NULL;
 
     if (ref)
         u64map_put(trace->columns, trace_key(location), ref);

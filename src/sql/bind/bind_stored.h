@@ -18,7 +18,13 @@ Status bind_enum_literal(Binder *b, const AstCast *cast, SqlType type, Expr **ou
 Status bind_built_in_cast(Binder *b, Level *level, const AstCast *cast, Expr **out);
 
 /* `only`: the item of t.*, NULL for a bare star. */
-void bind_trace_star(Binder *b, const Level *level, const RangeItem *only, int32_t location);
+void bind_trace_star(Binder *b, const Level *level, const RangeItem *only,
+                     const AstColumnRef *star);
+/* The stored text gets `replacement`, which must be the tree that is bound, in place of `node`. */
+void bind_trace_replacement(Binder *b, const AstNode *node, AstNode *replacement);
+/* A name that means just this column of the item, without a location; NULL if there is none. */
+AstNode *bind_reference_to(Binder *b, const Level *level, const RangeItem *item,
+                           const RangeColumn *column);
 void bind_trace_natural_join(Binder *b, const AstJoin *join, AstNames common);
 void bind_trace_node(Binder *b, const AstNode *node, const Expr *expr);
 void bind_trace_coercion(Binder *b, const Expr *expr, Oid target);

@@ -3,6 +3,7 @@
 // Target lists: what stands behind SELECT and RETURNING, with * spelled out, and their projection.
 // Names are PostgreSQL's (ast_target_name). One thread.
 #include "sql/bind/access.h"
+#include "sql/bind/analytic/analytic.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
@@ -17,16 +18,17 @@ static void push_target(Binder *b, TargetList *out, Expr *expr, Str name)
     array_push(b->scope, out, target);
 }
 
-static void push_item(Binder *b, const RangeItem *item, int32_t location, TargetList *out)
+static void push_item(Binder *b, const Level *level, const AstColumnRef *star,
+                      const RangeItem *item, TargetList *out)
 {
     for (uint32_t i = 0; i < item->columns_count; i++) {
-        if (!item->columns[i].skips_star)
-            push_target(b, out, bind_named_ref(b, &item->columns[i], location),
+        if (bind_star_includes(level, star, &item->columns[i]))
+            push_target(b, out, bind_named_ref(b, &item->columns[i], star->node.location),
                         item->columns[i].name);
     }
 }
 
-static Status star_of_all(Binder *b, Level *level, int32_t location, TargetList *out)
+static Status star_of_all(Binder *b, Level *level, const AstColumnRef *star, TargetList *out)
 {
     Status st = OK;
     bool any = false;
@@ -34,12 +36,14 @@ static Status star_of_all(Binder *b, Level *level, int32_t location, TargetList 
     for (uint32_t i = level->visible_from; i < level->items.count; i++) {
         if (!level->items.data[i]->cols_visible)
             continue;
-        push_item(b, level->items.data[i], location, out);
+        push_item(b, level, star, level->items.data[i], out);
         any = true;
     }
-    bind_trace_star(b, level, NULL, location);
+    bind_trace_star(b, level, NULL, star);
     if (!any)
-        BIND_FAIL(b, location, E_SYNTAX, "SELECT * with no tables specified is not valid");
+        BIND_FAIL(b, star->node.location, E_SYNTAX,
+                  "SELECT * with no tables specified is not valid");
+    TRY(bind_check_excluded(b, level, NULL, star));
 done:
     return st;
 }
@@ -52,16 +56,19 @@ Status bind_star(Binder *b, Level *level, const AstColumnRef *ref, TargetList *o
     RangeItem *item;
 
     if (path->count == 0)
-        return star_of_all(b, level, location, out);
+        return star_of_all(b, level, ref, out);
     if (path->count > 3)
         BIND_FAIL(b, location, E_SYNTAX, "improper qualified name (too many dotted names)");
     Str name = path->items[path->count - 1];
     Str schema = path->count > 1 ? path->items[path->count - 2] : (Str){0};
     TRY(bind_find_item(b, level, schema, name, location, &item));
+    if (item == NULL && ref->excluded.count > 0)
+        return bind_missing_item(b, level, name, location);
     if (item == NULL)
         return bind_variable_star(b, level, ref, out);
-    bind_trace_star(b, level, item, location);
-    push_item(b, item, location, out);
+    TRY(bind_check_excluded(b, level, item, ref));
+    bind_trace_star(b, level, item, ref);
+    push_item(b, level, ref, item, out);
 done:
     return st;
 }

@@ -22,6 +22,8 @@ static const char *why_not_updatable(const AstSelect *query)
         return "Views containing GROUP BY are not automatically updatable.";
     if (query->having)
         return "Views containing HAVING are not automatically updatable.";
+    if (query->qualify)
+        return "Views containing QUALIFY are not automatically updatable.";
     if (query->args.count)
         return "Views containing UNION, INTERSECT, or EXCEPT are not automatically updatable.";
     if (query->with)

@@ -159,7 +159,9 @@ AstNode *build_column(const Builder *b, Str table, Str column)
 
 Str build_column_name(const Builder *b, uint32_t at)
 {
-    return str_from(scope_printf(b->scope, "c%u", at + 1));
+    static const char first[][3] = {"c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8", "c9"};
+
+    return str_from(at < ARRAY_COUNT(first) ? first[at] : scope_printf(b->scope, "c%u", at + 1));
 }
 
 AstAlias *build_alias(const Builder *b, Str name)

@@ -42,7 +42,9 @@ bool parser_is(const Parser *p, uint32_t at, const char *text)
 {
     const CypherToken *token = parser_token(p, at);
 
+    /* Most attempts differ in the first character. */
     return (token->kind == TOKEN_WORD || token->kind == TOKEN_SYMBOL) &&
+           (token->text.ptr[0] | 0x20) == (text[0] | 0x20) &&
            str_equal_nocase(token->text, str_from(text));
 }
 
@@ -181,8 +183,8 @@ static size_t quoted_end(Str text, size_t at)
 /* Blanks and comments are TOKEN_END. Returns 0 for an unterminated token. */
 static size_t token_end(Str text, size_t at, CypherTokenKind *kind)
 {
-    static const char *const pairs[] = {"<>", "!=", "<=", ">=", "=~", "..",
-                                        "+=", "?|", "?&", "@>", "<@", "#>"};
+    static const char pairs[][3] = {"<>", "!=", "<=", ">=", "=~", "..",
+                                    "+=", "?|", "?&", "@>", "<@", "#>"};
     const char *found;
     char c = text.ptr[at];
 
@@ -207,7 +209,7 @@ static size_t token_end(Str text, size_t at, CypherTokenKind *kind)
                 : *kind == TOKEN_WORD ? word_end
                                       : quoted_end)(text, at);
     for (size_t i = 0; i < ARRAY_COUNT(pairs); i++) {
-        if (starts(text, at, pairs[i]))
+        if (c == pairs[i][0] && starts(text, at, pairs[i]))
             return at + 2;
     }
     unicode_next(text, &at);

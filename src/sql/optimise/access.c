@@ -6,6 +6,7 @@
 #include "sql/optimise/condition_order.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/paths.h"
+#include "sql/plan/leakproof.h"
 
 #include <math.h>
 
@@ -13,7 +14,10 @@
 #define GROWN_DISTINCT    200.0
 /* Of the rows, for each byte of a prefix. */
 #define PREFIX_BYTE_SHARE 0.2
+#define RIVAL_ROWS_MIN    256.0 /* a shorter scan would not try them */
 #define TRIALS_MAX        8
+/* Of tenant_share, over the average's share: the commonest value has 16 times its rows. */
+#define HIDDEN_SKEW_MIN   3.0
 #define CANDIDATES_MIN    16
 #define CANDIDATES_MAX    100000
 #define COST_CANDIDATE    1.0 /* fetched in key order */
@@ -223,8 +227,8 @@ static void add_trial(Optimiser *o, ScanPlan *scan, const AccessPath *path)
     }
 }
 
-/* In column files, zones serve the table's own key better. */
-static uint32_t span_indexes(Optimiser *o, const Table *table)
+/* The indexes that may find the rows for the keys of a hash join. */
+static uint32_t join_indexes(Optimiser *o, const Table *table, bool allows_own_key)
 {
     uint32_t bits = 0;
 
@@ -233,11 +237,128 @@ static uint32_t span_indexes(Optimiser *o, const Table *table)
     for (uint32_t i = 0; i < MIN(table->indexes_count, 32); i++) {
         const Index *index = table->indexes[i];
         if (!index_is_inverted(index) && index->predicate_sql.len == 0 &&
-            (index->clustered ? table_size(o, table)->columnar < 0.5
+            (index->clustered ? allows_own_key
                               : key_sorted_count(table, index) > 0 && index_is_readable(index)))
             bits |= 1u << i;
     }
     return bits;
+}
+
+/* Without the statistics of a table, a hash join may be chosen for keys that are few. */
+static uint32_t list_indexes(Optimiser *o, const Table *table)
+{
+    return o->hides_statistics ? join_indexes(o, table, true) : 0;
+}
+
+double access_hidden_skew(Optimiser *o, const Plan *scan, const AccessPath *path)
+{
+    double most = 1;
+
+    for (uint32_t i = 0; i + scan->scan.with_key < scan->columns_count; i++) {
+        const ColumnOrigin *origin = column_origin(o, scan->columns[i].id);
+
+        for (uint32_t part = 0; origin && part < path->bounds.equal_count; part++) {
+            if (key_part_position(scan->scan.table, path->index, part) == scan->scan.column_at[i])
+                most = MAX(most, tenant_share(origin) * origin->distinct);
+        }
+    }
+    return most >= HIDDEN_SKEW_MIN ? most : 1;
+}
+
+/* The conjuncts that the path's bounds replace. False unless each can run before the policies once
+   its value is known. */
+static bool find_rechecks(const AccessSearch *s, const AccessPath *path, ExprList *out)
+{
+    for (uint32_t i = 0; i < s->conjuncts->count; i++) {
+        Expr *cond = s->conjuncts->data[i];
+
+        if (!path->used[i])
+            continue;
+        if (cond->kind != EXPR_FUNC || leakproof_but_for_value(cond) < 0)
+            return false;
+        array_push(s->o->scope, out, expr_copy(s->o->scope, cond));
+    }
+    return true;
+}
+
+typedef struct RivalCheck {
+    const AccessSearch *search;
+    uint32_t values_count;
+    bool are_known; /* before the scan, and the same each time */
+} RivalCheck;
+
+static void check_rival_value(void *arg, Expr **value)
+{
+    RivalCheck *check = arg;
+
+    check->values_count++;
+    check->are_known &= !reads_others(check->search, *value) && !expr_is_volatile(*value);
+}
+
+/* The bounds of another path, up to any list of values. False if they are of no use as a rival. */
+static bool rival_bounds(const AccessSearch *s, const AccessPath *path, KeyBounds *out)
+{
+    RivalCheck check = {.search = s, .are_known = true};
+
+    *out = path->bounds;
+    if (key_bounds_has_list(out))
+        *out = (KeyBounds){.equal_count = path->bounds.equal_count,
+                           .equal = path->bounds.equal,
+                           .null_safe = path->bounds.null_safe};
+    key_bounds_each_expr(out, check_rival_value, &check);
+    return check.values_count > 0 && check.are_known;
+}
+
+void access_add_rivals(Optimiser *o, Plan *scan, const ExprList *conjuncts, const AccessPath *path)
+{
+    ScanPlan *plan = &scan->scan;
+    ScanRivals rivals = {0};
+    AccessPath other;
+
+    if (!plan->is_protected || path->method != SCAN_INDEX || path->index->clustered ||
+        path->bounds.is_point || path->unique || path->branches.count ||
+        key_bounds_has_list(&path->bounds) || path->index->predicate_sql.len ||
+        o->env->planner.as_written)
+        return;
+    /* The shards run a longer scan themselves, and get no rivals. */
+    if (relation_is_sharded(plan->table->relation_id) &&
+        path->rows >= o->env->planner.fragment_rows)
+        return;
+    /* The rivals give their rows in the order of the table's key. */
+    if (plan->is_ordered && path->bounds.equal_count < path->index->columns_count)
+        return;
+    if (!paths_are_forced(o) && path->rows < RIVAL_ROWS_MIN &&
+        access_hidden_skew(o, scan, path) == 1)
+        return;
+    AccessSearch s = access_search(o, scan, conjuncts);
+    if (!find_rechecks(&s, path, &rivals.rechecks))
+        return;
+    for (uint32_t i = 0; i < s.keys_count && rivals.branches.count < TRIALS_MAX; i++) {
+        KeyInfo *key = &s.keys[i];
+        ScanBranch rival = {.index = key->index, .group = rivals.branches.count};
+
+        if (key->index != path->index && key_is_usable(&s, key) && bounds_match(&s, key, &other) &&
+            rival_bounds(&s, &other, &rival.bounds))
+            array_push(o->scope, &rivals.branches, rival);
+    }
+    plan->list_indexes = list_indexes(o, plan->table);
+    if (rivals.branches.count == 0 && plan->list_indexes == 0)
+        return;
+    plan->rivals = scope_new(o->scope, ScanRivals);
+    *plan->rivals = rivals;
+}
+
+static void add_index_trials(const AccessSearch *s, ScanPlan *scan, bool *is_tried)
+{
+    AccessPath path;
+
+    for (uint32_t i = 1; i < s->keys_count; i++) {
+        if (is_tried[i] || !key_is_usable(s, &s->keys[i]))
+            continue;
+        is_tried[i] = access_by_bounds(s, &s->keys[i], &path);
+        if (is_tried[i])
+            add_trial(s->o, scan, &path);
+    }
 }
 
 void access_add_trials(Optimiser *o, Plan *scan)
@@ -247,8 +368,14 @@ void access_add_trials(Optimiser *o, Plan *scan)
 
     if (plan->method != SCAN_FULL || plan->terms || o->env->planner.as_written)
         return;
-    plan->span_indexes = plan->branches.count ? 0 : span_indexes(o, plan->table);
-    if (!plan->filters.count && !plan->span_indexes)
+    if (plan->branches.count == 0) {
+        /* In column files, zones serve a span of the table's own key better. */
+        bool is_in_rows = table_size(o, plan->table)->columnar < 0.5;
+
+        plan->span_indexes = join_indexes(o, plan->table, is_in_rows);
+        plan->list_indexes = list_indexes(o, plan->table);
+    }
+    if (!plan->filters.count && !plan->span_indexes && !plan->list_indexes)
         return;
     double cost = table_size(o, plan->table)->rows * (row_cost(o, scan) + COST_CONDITION);
     plan->candidates_max = (uint32_t)MIN(cost / COST_CANDIDATE, CANDIDATES_MAX);
@@ -264,9 +391,13 @@ void access_add_trials(Optimiser *o, Plan *scan)
         if (branches_match(&s, i, NULL, &path))
             add_trial(o, plan, &path);
     }
-    for (uint32_t i = 1; i < s.keys_count; i++) {
-        if (key_is_usable(&s, &s.keys[i]) && access_by_bounds(&s, &s.keys[i], &path))
-            add_trial(o, plan, &path);
+    bool *is_tried = scope_new_array(o->scope, bool, s.keys_count);
+    add_index_trials(&s, plan, is_tried);
+    /* The tenant is often a cast of a setting. If that fails, the executor scans the table. Its
+       index comes last, since the planner has taken the tenant to be large. */
+    if (plan->is_protected && !relation_is_sharded(plan->table->relation_id)) {
+        s.sure_count = plan->filters.count;
+        add_index_trials(&s, plan, is_tried);
     }
 }
 

@@ -29,6 +29,12 @@ void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, Ac
 void access_apply(Optimiser *o, Plan *scan, const ExprList *conjuncts, const AccessPath *path);
 /* Lets a table scan try indexes first, where only values known at run time tell if they pay. */
 void access_add_trials(Optimiser *o, Plan *scan);
+/* Under a policy: how many times its estimated rows the path should be ready for, because a column
+   that it fixes has a very common value. Otherwise 1. */
+double access_hidden_skew(Optimiser *o, const Plan *scan, const AccessPath *path);
+/* Under a policy, estimates do not know which values are common. So an index scan, to which the
+   path was applied, gets other indexes that it may turn to. */
+void access_add_rivals(Optimiser *o, Plan *scan, const ExprList *conjuncts, const AccessPath *path);
 /* For a scan that would fetch its rows through an index: a copy that tries the index, and reads the
    table if it finds too many. NULL for any other scan. */
 Plan *access_adaptive_copy(Optimiser *o, const Plan *scan);

@@ -36,8 +36,9 @@ typedef struct BlockRel {
     const struct SampleShare
         *passing; /* conditions of a scan tried on its sample; NULL: cannot be */
     bool tried;
-    Plan *logical;        /* `plan` before it was optimised; NULL: it cannot be probed */
-    struct Probe *probes; /* those planned so far */
+    Plan *logical;          /* `plan` before it was optimised; NULL: it cannot be probed */
+    struct Probe *probes;   /* those planned so far */
+    struct Lookup *lookups; /* what paths/lookup.c knows of index joins with it */
 } BlockRel;
 
 typedef struct BlockCond {
@@ -65,8 +66,11 @@ typedef struct MemberValues {
 
 typedef struct ClassValues {
     uint32_t named;
-    bool narrowed;       /* conditions on the column itself: no value is named */
-    U64Map *numbers;     /* value -> its number + 1 */
+    bool narrowed; /* conditions on the column itself: no value is named */
+    uint32_t named_max;
+    uint64_t *values; /* by number */
+    uint16_t *slots;  /* a hash table of the values: each has a number + 1, or 0 */
+    uint32_t slots_bits;
     uint8_t *segment_of; /* by number */
     uint32_t segments;   /* of the range of values, equally wide; 1: spread alike */
     double low, factor;  /* a value's segment is (value - low) * factor */

@@ -97,28 +97,29 @@ static uint64_t class_signature(const Block *b, const EqualClass *class)
     return sum;
 }
 
-static uint64_t refined(const Block *b, uint32_t at)
+static void add_to_each(uint64_t *hashes, RelMask rels, uint64_t hash)
 {
-    const BlockRel *rel = &b->rels[at];
-    uint64_t hash = mix(rel->signature, list_signature(b, &rel->conds));
+    for (; rels; rels &= rels - 1)
+        hashes[__builtin_ctzll(rels)] += hash;
+}
 
+/* The next signature of each relation. `computed` has the relations of each computed column. */
+static void refine(const Block *b, const RelMask *computed, uint64_t *next)
+{
+    for (uint32_t i = 0; i < b->rels_count; i++)
+        next[i] = mix(b->rels[i].signature, list_signature(b, &b->rels[i].conds));
     for (uint32_t i = 0; i < b->classes.count; i++) {
         const EqualClass *class = &b->classes.data[i];
         uint64_t sum = class_signature(b, class);
         for (uint32_t j = 0; j < class->members.count; j++) {
-            if (class->members.data[j].rel == at)
-                hash += mix(sum, column_signature(b, class->members.data[j].column->column.id));
+            const ClassMember *member = &class->members.data[j];
+            next[member->rel] += mix(sum, column_signature(b, member->column->column.id));
         }
     }
-    for (uint32_t i = 0; i < b->conds.count; i++) {
-        if (b->conds.data[i].mask & rel_bit(at))
-            hash += expr_signature(b, b->conds.data[i].expr);
-    }
-    for (uint32_t i = 0; i < b->computed.count; i++) {
-        if (block_mask(b, b->computed.data[i].expr) & rel_bit(at))
-            hash += mix(3, expr_signature(b, b->computed.data[i].expr));
-    }
-    return hash;
+    for (uint32_t i = 0; i < b->conds.count; i++)
+        add_to_each(next, b->conds.data[i].mask, expr_signature(b, b->conds.data[i].expr));
+    for (uint32_t i = 0; i < b->computed.count; i++)
+        add_to_each(next, computed[i], mix(3, expr_signature(b, b->computed.data[i].expr)));
 }
 
 static bool goes_before(const BlockRel *a, const BlockRel *b)
@@ -210,7 +211,10 @@ void block_sort(Block *b)
 {
     uint32_t order[BLOCK_RELATIONS_MAX];
     uint64_t next[BLOCK_RELATIONS_MAX];
+    RelMask *computed = scope_new_array(b->o->scope, RelMask, b->computed.count + 1);
 
+    for (uint32_t i = 0; i < b->computed.count; i++)
+        computed[i] = block_mask(b, b->computed.data[i].expr);
     for (uint32_t i = 0; i < b->rels_count; i++) {
         BlockRel *rel = &b->rels[i];
         rel->signature = mix(hash_rows(rel->rows), rel->plan->kind * 16 + rel->op);
@@ -221,8 +225,8 @@ void block_sort(Block *b)
     for (uint32_t round = 0; round <= ROUNDS; round++) {
         for (uint32_t i = 0; i < b->rels_count; i++)
             b->rels[i].signature = next[i];
-        for (uint32_t i = 0; i < b->rels_count && ctx_check_cancel(b->o->ctx) == OK; i++)
-            next[i] = refined(b, i);
+        if (round < ROUNDS && ctx_check_cancel(b->o->ctx) == OK)
+            refine(b, computed, next);
     }
     for (uint32_t i = 0; i < b->rels_count; i++) {
         uint32_t at = i;

@@ -144,17 +144,27 @@ static TermPlan *copy_terms(Optimiser *o, const TermPlan *terms)
     return copy;
 }
 
+static void copy_branches(Optimiser *o, ScanBranches *branches)
+{
+    ScanBranches copies = {0};
+
+    for (uint32_t i = 0; i < branches->count; i++) {
+        array_push(o->scope, &copies, branches->data[i]);
+        copy_bounds(o, &copies.data[i].bounds);
+    }
+    *branches = copies;
+}
+
 static void copy_scan(Optimiser *o, ScanPlan *scan)
 {
-    ScanBranches branches = {0};
-
     copy_list(o, &scan->filters);
     copy_bounds(o, &scan->bounds);
-    for (uint32_t i = 0; i < scan->branches.count; i++) {
-        array_push(o->scope, &branches, scan->branches.data[i]);
-        copy_bounds(o, &branches.data[i].bounds);
+    copy_branches(o, &scan->branches);
+    if (scan->rivals) {
+        scan->rivals = copy_array(o, scan->rivals, sizeof *scan->rivals);
+        copy_branches(o, &scan->rivals->branches);
+        copy_list(o, &scan->rivals->rechecks);
     }
-    scan->branches = branches;
     scan->terms = scan->terms ? copy_terms(o, scan->terms) : NULL;
 }
 
@@ -166,6 +176,7 @@ static void copy_lists(Optimiser *o, Plan *plan)
     case PLAN_FILTER: copy_list(o, &plan->filter.conditions); break;
     case PLAN_PROJECT: copy_list(o, &plan->project.exprs); break;
     case PLAN_PROJECT_SET: copy_list(o, &plan->project_set.exprs); break;
+    case PLAN_ASOF_JOIN:
     case PLAN_JOIN:
         copy_list(o, &plan->join.conditions);
         copy_list(o, &plan->join.left_keys);
@@ -275,6 +286,14 @@ static void rename_uses(Renaming *r, Plan *plan)
     }
 }
 
+/* A second run of the subquery could show that a hidden row has reached it (barrier_value.c). If
+   the clone has WITH queries of its own, the subquery may have to read those. */
+static bool is_shared_by_clones(const Renaming *r, const Expr *subquery)
+{
+    return r->o->run_once && u64map_get(r->o->run_once, (uintptr_t)subquery->subquery.plan) &&
+           u64map_count(r->ctes) == 0;
+}
+
 static Expr *rename_node(void *arg, Expr *expr)
 {
     Renaming *r = arg;
@@ -285,7 +304,7 @@ static Expr *rename_node(void *arg, Expr *expr)
             expr->column.id = (ColumnId)(uintptr_t)known;
         return expr;
     }
-    if (expr->kind != EXPR_SUBQUERY)
+    if (expr->kind != EXPR_SUBQUERY || is_shared_by_clones(r, expr))
         return expr;
     Plan *plan = plan_copy(r->o, expr->subquery.plan);
     rename_columns(r, plan);

@@ -11,9 +11,11 @@
 
 #include <math.h>
 
-#define SUM_MIN   1e-30
-#define NAMED_MAX 1024
-#define MEMO_MAX  12 /* members of a class whose sums are remembered */
+#define SUM_MIN        1e-30
+#define NAMED_MAX      1024
+/* Most values that are looked up have no name, and should meet a free slot at once. */
+#define SLOTS_PER_NAME 8
+#define MEMO_MAX       12 /* members of a class whose sums are remembered */
 
 /* Values of a member's column in its whole relation. *unique: it is a table's key, and so has all
    the values that others refer to. A subquery can be unique and have only a few of them. */
@@ -117,17 +119,29 @@ static uint32_t segment_of(const ClassValues *values, uint64_t value)
     return (uint32_t)MIN(MAX(at, 0), values->segments - 1);
 }
 
+/* The slot that has the value's number, or the free one that would get it. */
+static inline uint16_t *slot_of(const ClassValues *values, uint64_t value)
+{
+    uint32_t mask = (1u << values->slots_bits) - 1;
+    uint32_t at = (uint32_t)(value * UINT64_C(0x9e3779b97f4a7c15) >> (64 - values->slots_bits));
+
+    while (values->slots[at] && values->values[values->slots[at] - 1] != value)
+        at = (at + 1) & mask;
+    return &values->slots[at];
+}
+
 /* The value's number among those of the class; UINT32_MAX: there are too many. */
 static uint32_t name_value(ClassValues *values, uint64_t value)
 {
-    uintptr_t at = (uintptr_t)u64map_get(values->numbers, value);
+    uint16_t *slot = slot_of(values, value);
 
-    if (at)
-        return (uint32_t)(at - 1);
-    if (values->named == NAMED_MAX)
+    if (*slot)
+        return *slot - 1u;
+    if (values->named == values->named_max)
         return UINT32_MAX;
     values->segment_of[values->named] = (uint8_t)segment_of(values, value);
-    u64map_put(values->numbers, value, (void *)(uintptr_t)(++values->named));
+    values->values[values->named] = value;
+    *slot = (uint16_t)++values->named;
     return values->named - 1;
 }
 
@@ -222,38 +236,82 @@ static void choose_segments(Block *b, const EqualClass *class, ClassValues *valu
     values->factor = CLASS_SEGMENTS / ((double)high - (double)low + 1);
 }
 
+/* Of the rows that ANALYZE kept and that a member does not name, by segment. */
+typedef struct SegmentCounts {
+    uint32_t all[CLASS_SEGMENTS], passing[CLASS_SEGMENTS];
+} SegmentCounts;
+
+/* It runs for each column of each join. Local copies keep the loop's constants in registers. */
+static void count_rest(Vector kept, uint32_t rows, const bool *passes, const ClassValues *of_class,
+                       const MemberValues *member, SegmentCounts *restrict out)
+{
+    const ClassValues values = *of_class;
+    bool names = member->rest_distinct < member->distinct;
+    uint64_t value;
+
+    for (uint32_t row = 0; row < rows; row++) {
+        if (vector_is_null(&kept, row) || !value_number(&kept, row, &value))
+            continue;
+        uint32_t number = names ? *slot_of(&values, value) : 0;
+        if (number && !isnan(member->shares[number - 1]))
+            continue;
+        uint32_t at = segment_of(&values, value);
+        out->all[at]++;
+        if (passes)
+            out->passing[at] += passes[row];
+    }
+}
+
 /* What a member does not name, by segment. One more row, spread like the rest, stands for what is
    too rare to be among those kept. */
 static void spread_rest(Block *b, const ClassMember *m, const ClassValues *values,
                         MemberValues *member)
 {
-    const SampleShare *share = passing_rows(b, &b->rels[m->rel]);
-    double all[CLASS_SEGMENTS] = {0}, passing[CLASS_SEGMENTS] = {0};
+    SegmentCounts counts = {0};
     uint32_t rows = 0, count = 0, passed = 0;
     const Vector *kept = values->segments > 1 ? kept_values(b, m, &rows) : NULL;
-    bool names = member->rest_distinct < member->distinct;
-    uint64_t value;
+    const SampleShare *share = kept ? passing_rows(b, &b->rels[m->rel]) : NULL;
 
-    for (uint32_t row = 0; row < rows; row++) {
-        if (vector_is_null(kept, row) || !value_number(kept, row, &value))
-            continue;
-        uintptr_t number = names ? (uintptr_t)u64map_get(values->numbers, value) : 0;
-        if (number && !isnan(member->shares[number - 1]))
-            continue;
-        uint32_t at = segment_of(values, value);
-        all[at]++;
-        count++;
-        passing[at] += share && share->passes[row];
-        passed += share && share->passes[row];
+    if (kept)
+        count_rest(*kept, rows, share ? share->passes : NULL, values, member, &counts);
+    for (uint32_t at = 0; at < values->segments; at++) {
+        count += counts.all[at];
+        passed += counts.passing[at];
     }
     for (uint32_t at = 0; at < values->segments; at++) {
-        double of_all = (all[at] + 1.0 / values->segments) / (count + 1);
+        double of_all = (counts.all[at] + 1.0 / values->segments) / (count + 1);
         member->values_in[at] = MAX(of_all * member->rest_distinct, 1e-3);
-        member->rows_in[at] = share ? (passing[at] + of_all) / (passed + 1) : of_all;
+        member->rows_in[at] = share ? (counts.passing[at] + of_all) / (passed + 1) : of_all;
     }
 }
 
 // --- members ------------------------------------------------------------------------------------
+
+/* Makes room for as many values as describe_member can name. */
+static void reserve_names(Block *b, const EqualClass *class, ClassValues *values)
+{
+    Scope *scope = b->o->scope;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < class->members.count && !values->narrowed; i++) {
+        const ClassMember *m = &class->members.data[i];
+        const ColumnOrigin *origin = column_origin(b->o, m->column->column.id);
+        if (origin == NULL || origin->statistics == NULL)
+            continue;
+        const SampleShare *share = origin->unique ? passing_rows(b, &b->rels[m->rel]) : NULL;
+        if (!origin->unique)
+            count += origin->statistics->common_count;
+        else if (share && share->complete)
+            count += share->rows;
+    }
+    values->named_max = MIN(count, NAMED_MAX);
+    values->slots_bits = 1;
+    while (1u << values->slots_bits < SLOTS_PER_NAME * values->named_max)
+        values->slots_bits++;
+    values->slots = scope_new_array(scope, uint16_t, (size_t)1 << values->slots_bits);
+    values->values = scope_new_array(scope, uint64_t, values->named_max + 1);
+    values->segment_of = scope_new_array(scope, uint8_t, values->named_max + 1);
+}
 
 static void describe_member(Block *b, EqualClass *class, uint32_t at)
 {
@@ -265,8 +323,8 @@ static void describe_member(Block *b, EqualClass *class, uint32_t at)
 
     member->distinct = member->rest_distinct = m->distinct;
     member->rest = 1;
-    member->shares = scope_new_array(b->o->scope, float, NAMED_MAX);
-    for (uint32_t i = 0; i < NAMED_MAX; i++)
+    member->shares = scope_new_array(b->o->scope, float, class->values.named_max + 1);
+    for (uint32_t i = 0; i < class->values.named_max; i++)
         member->shares[i] = NAN;
     if (rel->plan->kind == PLAN_SCAN && statistics && !class->values.narrowed) {
         member->rest -= statistics->null_fraction;
@@ -323,9 +381,7 @@ void class_describe(Block *b, EqualClass *class)
     double domain = INFINITY;
     ClassValues *values = &class->values;
 
-    *values = (ClassValues){.numbers = u64map_new(b->o->scope),
-                            .segment_of = scope_new_array(b->o->scope, uint8_t, NAMED_MAX),
-                            .members = scope_new_array(b->o->scope, MemberValues, count)};
+    *values = (ClassValues){.members = scope_new_array(b->o->scope, MemberValues, count)};
     for (uint32_t i = 0; i < count; i++) {
         ClassMember *member = &class->members.data[i];
         member->distinct = member_distinct(b, member, &values->members[i].unique);
@@ -340,6 +396,7 @@ void class_describe(Block *b, EqualClass *class)
         member->distinct = MAX(MIN(member->distinct, domain) * own, 1);
     }
     choose_segments(b, class, values);
+    reserve_names(b, class, values);
     for (uint32_t i = 0; i < count; i++)
         describe_member(b, class, i);
     limit_values(values, count);

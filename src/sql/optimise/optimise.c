@@ -19,6 +19,7 @@
 #include "sql/optimise/unused_joins.h"
 #include "sql/plan/denied_call.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/fallback.h"
 #include "sql/plan/row_order.h"
 #include "sql/plan/traits.h"
 #include "sql/plan/validity.h"
@@ -29,7 +30,6 @@
 /* Of a short statement: rows that it finds, and that it reads for them. */
 #define SHORT_ROWS_MAX 500.0
 #define SHORT_READ_MAX 5000.0
-#define CHEAP_COST_MAX 5000.0
 
 static Status plan_query(Optimiser *o, Plan **slot, const IdSet *need, bool exact,
                          uint32_t first_rows);
@@ -203,6 +203,7 @@ static bool is_short_node(const Plan *plan, double rows)
     case PLAN_JOIN:
         return plan->join.method == JOIN_INDEX && plan->children[1]->scan.bounds.equal_count;
     case PLAN_MODIFY: return !may_search_referrers(&plan->modify);
+    case PLAN_ASOF_JOIN:
     case PLAN_FUNCTION:
     case PLAN_VIRTUAL:
     case PLAN_RECURSIVE:
@@ -247,12 +248,12 @@ static bool is_short_plan(const Plan *plan)
     return is_short_below(plan, HUGE_VAL);
 }
 
-static bool is_metered(const Plan *plan);
+static bool is_metered(const Plan *plan, bool is_unlikely);
 
 static bool note_unmetered(void *arg, Expr *expr)
 {
     if (expr->kind == EXPR_SUBQUERY)
-        *(bool *)arg |= !is_metered(expr->subquery.plan);
+        *(bool *)arg |= !is_metered(expr->subquery.plan, false);
     else if (expr->kind == EXPR_FUNC && expr->func.info->volatility == VOLATILE)
         *(bool *)arg = true;
     else if (expr->kind != EXPR_FUNC || !expr->func.info->charges_work)
@@ -265,8 +266,10 @@ static void check_metered(void *arg, Expr **expr)
     expr_walk(*expr, note_unmetered, arg);
 }
 
-/* The executor's budget (exec/budget.h) bounds its work, and a restart does no harm. */
-static bool is_metered(const Plan *plan)
+/* The executor's budget (exec/budget.h) bounds its work, and a restart does no harm. A large
+   scan would only waste the budget, unless it `is_unlikely` to run because an attempt precedes it.
+ */
+static bool is_metered(const Plan *plan, bool is_unlikely)
 {
     bool found = false;
 
@@ -274,8 +277,9 @@ static bool is_metered(const Plan *plan)
         return true;
     switch (plan->kind) {
     case PLAN_SCAN:
-        found = plan->scan.method == SCAN_FULL && !plan->scan.terms && !plan->scan.branches.count &&
-                !plan->scan.stops_early && plan->scan.rows_read > SHORT_READ_MAX;
+        found = !is_unlikely && plan->scan.method == SCAN_FULL && !plan->scan.terms &&
+                !plan->scan.branches.count && !plan->scan.stops_early &&
+                plan->scan.rows_read > SHORT_READ_MAX;
         break;
     case PLAN_FUNCTION: found = plan->rows_estimate > SHORT_ROWS_MAX; break;
     case PLAN_MODIFY:
@@ -284,11 +288,14 @@ static bool is_metered(const Plan *plan)
         break;
     case PLAN_WINDOW: found = plan->rows_estimate > SHORT_ROWS_MAX; break;
     case PLAN_VIRTUAL: found = plan->virtual_table.key == NULL; break;
+    case PLAN_ASOF_JOIN:
     case PLAN_PROJECT_SET: return false;
     default: break;
     }
     plan_each_expr((Plan *)plan, check_metered, &found);
-    return !found && is_metered(plan->children[0]) && is_metered(plan->children[1]);
+    bool is_attempt = plan->kind == PLAN_SETOP && plan->setop.op == SETOP_ATTEMPT;
+    return !found && is_metered(plan->children[0], is_unlikely) &&
+           is_metered(plan->children[1], is_unlikely || is_attempt);
 }
 
 // --- passes ------------------------------------------------------------------------------------
@@ -533,6 +540,8 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
         distribute(&o, &statement->plan);
         TRY(verify_step(&o, "distribution"));
     }
+    if (!env->planner.as_written && !paths_are_off(&o))
+        unread_drop_deleted_columns(scope, statement->plan);
     TRY(plan_verify_output(ctx, statement, o.bound, "optimisation"));
     TRY(plan_resolve(ctx, scope, statement->plan, &statement->nodes_count));
     guard_unions(&o, statement->plan);
@@ -544,7 +553,8 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
     statement->no_fast_paths = paths_are_off(&o);
     statement->is_cheap = !statement->is_short && !o.distributed && !statement->runs_routines &&
                           !paths_are_off(&o) && !env->planner.as_written &&
-                          statement->plan->cost < CHEAP_COST_MAX && is_metered(statement->plan);
+                          statement->plan->cost < CHEAP_COST_MAX &&
+                          is_metered(statement->plan, false);
     add_fallbacks(&o);
     statement->columns_next = o.column_next;
     plan_note_snapshot(statement, env->catalog, env->snapshot_ts);

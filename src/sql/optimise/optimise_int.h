@@ -36,6 +36,7 @@ typedef struct Optimiser {
     U64Map *keys;             /* a scan's first ColumnId -> its KeyInfo array */
     U64Map *joins;            /* Plan * -> JoinChoice * */
     U64Map *listed;           /* see list_add_once; NULL until a list is long */
+    U64Map *run_once;         /* subqueries' plans that clones share; may be NULL */
     IdSet referenced;         /* columns that some expression reads */
     IdSet two_valued;         /* marks whose UNKNOWN counts as false */
     const Table *unpopulated; /* a materialized view without data that the plan still scans */
@@ -45,6 +46,7 @@ typedef struct Optimiser {
     bool has_limit, may_change_settings; /* of the statement as it was bound */
     bool has_subquery;                   /* likewise; a LATERAL item counts */
     bool has_outer_join;                 /* likewise */
+    bool hides_statistics;               /* of some table, for its policies */
     bool has_guards;                     /* some partition is pruned at run time */
     const char *broken; /* the first invariant that a rewrite found broken; NULL: none */
 } Optimiser;

@@ -5,7 +5,6 @@
 // without it, which raises a real error again. See partition_trial.h.
 #include "sql/optimise/partition_trial.h"
 
-#include "catalog/table_reach.h"
 #include "sql/bind/partition/surveyed.h"
 #include "sql/optimise/optimise_int.h"
 
@@ -18,30 +17,22 @@ static bool is_worth_trying(const BindEnv *env)
     return !env->defines && !env->planner.as_written && env->planner.fast_paths != FAST_PATHS_OFF;
 }
 
-static double rows_max(const Catalog *catalog, const Plan *modify, uint32_t partitions_count)
-{
-    if (catalog_has_shards(catalog) &&
-        table_is_distributed(catalog, modify->modify.table->object.oid))
-        return SHARDED_ROWS_PER_PARTITION * partitions_count;
-    return ROWS_PER_PARTITION * partitions_count;
-}
-
 /* Whether all parts of the statement are cheap, and each modification gets few rows. */
-static bool is_small(const Catalog *catalog, const Plan *plan, uint32_t partitions_count)
+static bool is_small(const Plan *plan, uint32_t partitions_count)
 {
     const Plan *part = plan;
 
     while (part->kind != PLAN_MODIFY && part->children[0] && part->children[1] == NULL)
         part = part->children[0];
     if (part->kind == PLAN_CTE)
-        return is_small(catalog, part->children[0], partitions_count) &&
-               is_small(catalog, part->children[1], partitions_count);
+        return is_small(part->children[0], partitions_count) &&
+               is_small(part->children[1], partitions_count);
     if (part->kind != PLAN_MODIFY)
         return plan->cost <= COST_PER_PARTITION * partitions_count;
     const Plan *source = part->children[0];
 
-    return source->rows_estimate <= rows_max(catalog, part, partitions_count) &&
-           is_small(catalog, source, partitions_count);
+    return source->rows_estimate <= ROWS_PER_PARTITION * partitions_count &&
+           is_small(source, partitions_count);
 }
 
 Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *statement,
@@ -66,15 +57,13 @@ Status sql_bind_to_run(Ctx *ctx, Scope *scope, BindEnv *env, const AstNode *stat
         return st;
     }
     bool is_sound = st == OK && !survey.is_void;
-    bool is_forced =
-        env->planner.fast_paths == FAST_PATHS_FORCE && !catalog_has_shards(env->catalog);
 
-    survey.is_small_insert =
-        is_sound && survey.target_partitions &&
-        (is_forced || is_small(env->catalog, out->plan, survey.target_partitions));
+    survey.is_small_insert = is_sound && survey.target_partitions &&
+                             (env->planner.fast_paths == FAST_PATHS_FORCE ||
+                              is_small(out->plan, survey.target_partitions));
     error_clear(ctx);
     survey.is_trial = false;
-    survey.bound_count = 0;
+    survey.bound_count = survey.forecast_routings.count = 0;
     st = bind_surveyed(ctx, scope, env, statement, is_sound ? &survey : NULL, out);
     scope_close(trial);
     return st;

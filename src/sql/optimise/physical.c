@@ -82,6 +82,7 @@ static void choose_scan(Optimiser *o, Plan *plan)
     access_choose(o, plan, &conjuncts, &path);
     access_apply(o, plan, &conjuncts, &path);
     access_add_trials(o, plan);
+    access_add_rivals(o, plan, &conjuncts, &path);
 }
 
 void physical_plan(Optimiser *o, Plan **slot)

@@ -75,6 +75,8 @@ static void prune_scan(Optimiser *o, Plan *plan, const IdSet *need)
     PlanColumn key = {0};
 
     need_exprs(o, &used, &plan->scan.filters);
+    if (plan->scan.rivals)
+        need_exprs(o, &used, &plan->scan.rivals->rechecks);
     if (with_key)
         key = plan->columns[--plan->columns_count];
     keep_columns(o, plan, &used, &plan->scan.column_at);
@@ -345,6 +347,17 @@ static void prune_both_exactly(Optimiser *o, Plan *plan)
     }
 }
 
+static void prune_asof_join(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
+{
+    IdSet used = exact ? idset_of_plan(o->scope, plan) : copy_set(o, need);
+
+    need_exprs(o, &used, &plan->join.left_keys);
+    need_exprs(o, &used, &plan->join.right_keys);
+    for (int i = 0; i < 2; i++)
+        plan->children[i] = plan_narrow(o->scope, prune(o, plan->children[i], &used, false), &used);
+    join_set_columns(o, plan);
+}
+
 static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
 {
     IdSet below = {0};
@@ -376,6 +389,7 @@ static Plan *prune_node(Optimiser *o, Plan *plan, const IdSet *need, bool exact)
         plan->children[0] = prune(o, plan->children[0], &below, false);
         break;
     case PLAN_JOIN: return prune_join(o, plan, need, exact);
+    case PLAN_ASOF_JOIN: prune_asof_join(o, plan, need, exact); break;
     case PLAN_AGGREGATE: prune_aggregate(o, plan, need, exact); break;
     case PLAN_SETOP:
         if (!setop_compares_rows(plan->setop.op) && !exact)

@@ -2,8 +2,10 @@
 //
 // Conditions pushed into what is no block of joins: through projections, aggregates (where they are
 // about groups), set operations, sorts; into scans; and what cannot go further is a filter.
+#include "sql/optimise/barrier_value.h"
 #include "sql/optimise/one_time.h"
 #include "sql/optimise/paths/early.h"
+#include "sql/optimise/unnest/lateral_asof.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/leakproof.h"
 #include "sql/plan/row_order.h"
@@ -16,7 +18,8 @@ typedef struct LeafPush {
     Plan *plan;
     ExprList below[2]; /* for the children */
     ExprList above;
-    ExprList gates; /* values to compute before the node runs */
+    ExprList gates;     /* values to compute before the node runs */
+    ARRAY(Plan *) rows; /* the same for values that the node reads as columns of a lateral join */
 } LeafPush;
 
 static void push_above(LeafPush *p, const ExprList *conds)
@@ -151,11 +154,16 @@ static void push_through_barrier(LeafPush *p, const ExprList *conds)
         Expr *cond = conds->data[i];
         bool passes = expr_is_leakproof(cond);
         Expr *value = !passes && may_gate && p->gates.count < BARRIER_GATES_MAX
-                          ? leakproof_but_for_value(cond, p->o->may_change_settings)
+                          ? barrier_value_of(p->o, p->plan, &cond)
                           : NULL;
+        Plan *row = !passes && !value && may_gate && p->rows.count < BARRIER_GATES_MAX
+                        ? barrier_value_as_row(p->o, p->plan, &cond)
+                        : NULL;
         if (value)
             array_push(p->o->scope, &p->gates, value);
-        array_push(p->o->scope, passes || value ? &p->below[0] : &p->above, cond);
+        if (row)
+            array_push(p->o->scope, &p->rows, row);
+        array_push(p->o->scope, passes || value || row ? &p->below[0] : &p->above, cond);
     }
 }
 
@@ -271,7 +279,8 @@ static void push_into_full_join(LeafPush *p, const ExprList *conds)
 static void push_into_join(LeafPush *p, const ExprList *conds)
 {
     Plan *plan = p->plan;
-    JoinType type = plan->join.type;
+    /* Without one of its right rows, an as-of join would choose another. */
+    JoinType type = plan->kind == PLAN_ASOF_JOIN ? JOIN_LEFT : plan->join.type;
     IdSet left = idset_of_plan(p->o->scope, plan->children[0]);
     IdSet others = idset_of_plan(p->o->scope, plan);
 
@@ -324,6 +333,7 @@ static void split(LeafPush *p, const ExprList *conds)
     case PLAN_SETOP: push_through_setop(p, conds); break;
     case PLAN_WINDOW: push_through_window(p, conds); break;
     case PLAN_CTE: list_append(p->o->scope, &p->below[1], conds); break;
+    case PLAN_ASOF_JOIN:
     case PLAN_JOIN:
         if (plan->join.type == JOIN_FULL)
             push_into_full_join(p, conds);
@@ -401,6 +411,26 @@ static bool is_idle_distinct(Optimiser *o, const Plan *plan)
            plan_is_unique(o, plan->children[0], &all);
 }
 
+/* The plan, which runs only once the values of push_through_barrier have been computed. */
+static Plan *after_values(const LeafPush *p, Plan *plan)
+{
+    Optimiser *o = p->o;
+
+    for (uint32_t i = 0; i < p->rows.count; i++) {
+        Plan *join = plan_new(o->scope, PLAN_JOIN, 0);
+
+        join->children[0] = p->rows.data[i];
+        join->children[1] = plan;
+        join->join = (JoinPlan){.type = JOIN_INNER, .dependent = true};
+        join_set_columns(o, join);
+        estimate_node(o, join);
+        plan = plan_shaped(o->scope, join, plan->columns, plan->columns_count);
+    }
+    for (uint32_t i = 0; i < p->gates.count; i++)
+        plan = one_time_unless_null(o, plan, p->gates.data[i]);
+    return plan;
+}
+
 Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
 {
     Status st = OK;
@@ -416,6 +446,8 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
     }
     split(&p, conditions);
     for (int i = 0; i < 2; i++) {
+        if (i == 1 && p.below[1].count == 0)
+            TRY(lateral_as_asof_join(o, plan));
         if (plan->children[i] == NULL)
             continue;
         const PlanColumn *columns = plan->children[i]->columns; /* joins give themselves new ones */
@@ -426,7 +458,7 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
         if (i == 0 && (plan->kind == PLAN_CTE || plan->kind == PLAN_RECURSIVE))
             u64map_put(o->ctes, plan->cte.id, plan->children[0]);
     }
-    if (plan->kind == PLAN_JOIN)
+    if (plan->kind == PLAN_JOIN || plan->kind == PLAN_ASOF_JOIN)
         join_set_columns(o, plan);
     if (plan->kind == PLAN_AGGREGATE)
         early_min_max(o, plan);
@@ -439,8 +471,8 @@ Status push_leaf(Optimiser *o, Plan **slot, const ExprList *conditions)
     if (plan->kind == PLAN_WINDOW)
         plan = early_numbered(o, plan, &p.above);
     plan = prune_partitions(o, plan);
-    for (uint32_t i = 0; i < p.gates.count && !is_emptied(plan); i++)
-        plan = one_time_unless_null(o, plan, p.gates.data[i]);
+    if (!is_emptied(plan))
+        plan = after_values(&p, plan);
     *slot = is_emptied(plan) ? plan_empty(o->scope, plan) : plan_filter(o->scope, plan, &p.above);
     if (p.above.count)
         estimate_node(o, *slot);

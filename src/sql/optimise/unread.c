@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The target's scan gets a copy of its table in which such columns have RowColumn.is_unread. It
+// The scan of an UPDATE gets a copy of its table in which such columns have RowColumn.is_unread. It
 // then gives placeholders (storage/overflow/overflow.h), which nothing but the row writer may look
-// at.
+// at. The scan of a DELETE loses the columns, and a projection puts NULL in their place.
 #include "sql/optimise/unread.h"
 
 #include "catalog/incremental/incremental.h"
+#include "sql/optimise/optimise_int.h"
+#include "sql/plan/recheck.h"
 #include "storage/overflow/overflow.h"
+
+/* For fewer rows, the projection costs more than it saves. */
+#define DELETED_ROWS_MIN 16
 
 typedef struct Uses {
     ColumnId id;
@@ -73,13 +78,19 @@ static bool is_in_key(const Table *table, uint32_t column_id)
     return found;
 }
 
-/* The rows keep their keys, and no trigger, publication or incremental view sees them. */
+/* Whether a trigger, a router, a publication or an incremental view may see the rows. */
+static bool passes_rows_on(const ModifyPlan *modify)
+{
+    return modify->triggers || modify->routing || modify->published ||
+           incremental_is_source(modify->table);
+}
+
+/* The rows keep their keys, and are not passed on. */
 static bool is_plain_update(const ModifyPlan *modify)
 {
     const Table *table = modify->table;
 
-    if (modify->kind != MODIFY_UPDATE || !modify->updated || modify->triggers || modify->routing ||
-        modify->published || incremental_is_source(table))
+    if (modify->kind != MODIFY_UPDATE || !modify->updated || passes_rows_on(modify))
         return false;
     for (uint32_t i = 0; i < table->key_columns_count; i++) {
         if (modify->updated[table->key_column_at[i]])
@@ -134,4 +145,61 @@ void unread_mark_columns(Scope *scope, Plan *plan)
         if (scan)
             columns[c].is_unread = true;
     }
+}
+
+/* A recheck loads all columns of the newest version, which is no use of those that were scanned. */
+static bool delete_uses(const Plan *plan, ColumnId id)
+{
+    const Recheck *recheck = plan->modify.recheck;
+    Plan without_recheck = *plan;
+
+    without_recheck.modify.recheck = NULL;
+    Uses uses = {id, count_uses(&without_recheck, id)};
+    for (uint32_t i = 0; recheck && i < recheck->steps.count; i++) {
+        const RecheckStep *step = &recheck->steps.data[i];
+
+        if (step->kind != RECHECK_LOAD && step->column)
+            expr_walk(step->column, count_node, &uses);
+        if (step->value)
+            expr_walk(step->value, count_node, &uses);
+    }
+    return uses.count > 0;
+}
+
+void unread_drop_deleted_columns(Scope *scope, Plan *plan)
+{
+    if (plan->kind != PLAN_MODIFY || plan->modify.kind != MODIFY_DELETE ||
+        passes_rows_on(&plan->modify))
+        return;
+    const Table *table = plan->modify.table;
+    Plan *scan = plan->children[0];
+
+    if (scan->kind != PLAN_SCAN || !scan->scan.with_key || scan->rows_estimate < DELETED_ROWS_MIN ||
+        relation_is_sharded(table->relation_id))
+        return;
+    Plan *rows = plan_over(scope, PLAN_PROJECT, scan);
+    PlanColumn *columns = scope_new_array(scope, PlanColumn, scan->columns_count);
+    uint32_t *column_at = scope_new_array(scope, uint32_t, scan->columns_count), kept = 0;
+
+    for (uint32_t i = 0; i < scan->columns_count; i++) {
+        const PlanColumn *column = &scan->columns[i];
+
+        if (i < table->columns_count && !is_in_key(table, table->columns[i].id) &&
+            !delete_uses(plan, column->id)) {
+            Datum null = datum_null(column->type);
+
+            array_push(scope, &rows->project.exprs, expr_const(scope, &null));
+            continue;
+        }
+        array_push(scope, &rows->project.exprs, plan_column_expr(scope, column));
+        if (i + 1 < scan->columns_count) /* the last one is the key */
+            column_at[kept] = scan->scan.column_at[i];
+        columns[kept++] = *column;
+    }
+    if (kept == scan->columns_count)
+        return;
+    scan->columns = columns;
+    scan->columns_count = kept;
+    scan->scan.column_at = column_at;
+    plan->children[0] = rows;
 }

@@ -12,7 +12,6 @@
 #include "sql/parse/literal_rows.h"
 
 #include "mb/pg_wchar.h"
-#include "parser/parser.h"
 #include "utils/memutils.h"
 
 #include <pg_query.h>
@@ -125,6 +124,9 @@ static Status raise_library_error(Ctx *ctx, const ErrorData *error)
 
 // --- the grammar -------------------------------------------------------------------------------
 
+/* The keywords that PostgreSQL 15 did not have. */
+#define NEW_WORDS (PARSE_WORD_WITHOUT - 1)
+
 /* One reading of a text. */
 typedef struct Attempt {
     List *parsed;
@@ -133,8 +135,23 @@ typedef struct Attempt {
     ParseWords seen;
 } Attempt;
 
+typedef struct Syntax {
+    RawParseMode mode;
+    bool is_extended; /* with the clauses that PostgreSQL lacks */
+} Syntax;
+
+static List *run_plain_grammar(Str text, RawParseMode mode)
+{
+    char *terminated = palloc(text.len + 1);
+
+    if (text.len > 0)
+        memcpy(terminated, text.ptr, text.len);
+    terminated[text.len] = '\0';
+    return raw_parser(terminated, mode);
+}
+
 /* Runs the grammar in the current memory context. */
-static Attempt attempt(Ctx *ctx, Str text, RawParseMode mode, ParseWords as_names)
+static Attempt attempt(Ctx *ctx, Str text, Syntax syntax, ParseWords as_names)
 {
     MemoryContext context = CurrentMemoryContext;
     List *volatile parsed = NIL;
@@ -143,11 +160,13 @@ static Attempt attempt(Ctx *ctx, Str text, RawParseMode mode, ParseWords as_name
     parse_set_scanner(text.len >= LONG_TEXT_BYTES ? ctx : NULL, as_names);
     PG_TRY();
     {
-        char *terminated = palloc(text.len + 1);
-        if (text.len > 0)
-            memcpy(terminated, text.ptr, text.len);
-        terminated[text.len] = '\0';
-        parsed = raw_parser(terminated, mode);
+        List *statements = NIL;
+
+        if (syntax.is_extended)
+            error = parse_extended(text, syntax.mode, &statements);
+        else
+            statements = run_plain_grammar(text, syntax.mode);
+        parsed = statements;
     }
     PG_CATCH();
     {
@@ -160,18 +179,19 @@ static Attempt attempt(Ctx *ctx, Str text, RawParseMode mode, ParseWords as_name
 }
 
 /* Keeps in `best` the reading that gets furthest. */
-static void try_reading(Ctx *ctx, Str text, RawParseMode mode, ParseWords as_names, Attempt *best)
+static void try_reading(Ctx *ctx, Str text, Syntax syntax, ParseWords as_names, Attempt *best)
 {
     if (best->error == NULL || best->error->sqlerrcode == ERRCODE_QUERY_CANCELED)
         return;
     MemoryContext outer = CurrentMemoryContext;
     MemoryContext own = AllocSetContextCreate(outer, "reading", ALLOCSET_DEFAULT_SIZES);
     MemoryContextSwitchTo(own);
-    Attempt next = attempt(ctx, text, mode, as_names);
+    Attempt next = attempt(ctx, text, syntax, as_names);
     MemoryContextSwitchTo(outer);
     next.seen |= best->seen;
     best->seen = next.seen;
     if (next.error == NULL || next.error->sqlerrcode == ERRCODE_QUERY_CANCELED ||
+        next.error->sqlerrcode == ERRCODE_STATEMENT_TOO_COMPLEX ||
         (best->error->cursorpos > 0 && next.error->cursorpos > best->error->cursorpos))
         *best = next;
     else
@@ -180,18 +200,31 @@ static void try_reading(Ctx *ctx, Str text, RawParseMode mode, ParseWords as_nam
 
 /* PARSE-4: a text that version 18 refuses is read again with the words of version 15, and then, for
    texts that mix the two, with one word at a time as a name. */
+static void try_words_as_names(Ctx *ctx, Str text, Syntax syntax, Attempt *best)
+{
+    if (best->seen & NEW_WORDS)
+        try_reading(ctx, text, syntax, NEW_WORDS, best);
+    if (best->seen & PARSE_WORD_WITHOUT)
+        try_reading(ctx, text, syntax, NEW_WORDS | PARSE_WORD_WITHOUT, best);
+    for (ParseWords word = 1; best->error && word <= PARSE_WORD_WITHOUT; word <<= 1) {
+        if (best->seen & word)
+            try_reading(ctx, text, syntax, word, best);
+    }
+}
+
 static Status run_grammar(Ctx *ctx, Str text, RawParseMode mode, List **out)
 {
-    const ParseWords new_words = PARSE_WORD_WITHOUT - 1;
-    Attempt best = attempt(ctx, text, mode, 0);
+    Syntax syntax = {.mode = mode};
+    Attempt best = attempt(ctx, text, syntax, 0);
 
-    if (best.seen & new_words)
-        try_reading(ctx, text, mode, new_words, &best);
-    if (best.seen & PARSE_WORD_WITHOUT)
-        try_reading(ctx, text, mode, new_words | PARSE_WORD_WITHOUT, &best);
-    for (ParseWords word = 1; best.error && word <= PARSE_WORD_WITHOUT; word <<= 1) {
-        if (best.seen & word)
-            try_reading(ctx, text, mode, word, &best);
+    try_words_as_names(ctx, text, syntax, &best);
+    /* PARSE-5: our own clauses are tried only after every reading of PostgreSQL's has failed. */
+    if (best.error && best.error->sqlerrcode == ERRCODE_SYNTAX_ERROR && text.len > 0 &&
+        mode != RAW_PARSE_TYPE_NAME) {
+        syntax.is_extended = true;
+        try_reading(ctx, text, syntax, 0, &best);
+        if (best.seen & NEW_WORDS)
+            try_reading(ctx, text, syntax, NEW_WORDS, &best);
     }
     parse_set_scanner(NULL, best.as_names);
     *out = best.parsed;

@@ -2,7 +2,7 @@
 //
 // Conversion of INSERT, UPDATE, DELETE and TRUNCATE. Part of one sql_parse call; see parse_int.h
 // for the sticky status.
-#include "sql/parse/parse_int.h"
+#include "sql/parse/extension/carrier.h"
 
 AstList parse_returning(Parse *p, const ReturningClause *clause, AstRowNames *names)
 {
@@ -19,7 +19,7 @@ AstList parse_returning(Parse *p, const ReturningClause *clause, AstRowNames *na
                        is_old ? "OLD" : "NEW");
         *name = parse_str(p, option->value);
     }
-    return parse_list(p, clause->exprs, parse_target);
+    return carrier_targets(p, clause->exprs);
 }
 
 static AstOnConflict *convert_on_conflict(Parse *p, const OnConflictClause *clause)

@@ -3,7 +3,7 @@
 // Conversion of expressions. AND and OR become flat lists; LIKE's and SIMILAR's hidden escape
 // functions are taken apart again; $n where only this library's grammar takes it is refused. Part
 // of one sql_parse call; see parse_int.h for the sticky status.
-#include "sql/parse/parse_int.h"
+#include "sql/parse/extension/carrier.h"
 
 AstList parse_exprs(Parse *p, const List *list)
 {
@@ -302,6 +302,10 @@ static AstNode *convert_boolean_test(Parse *p, const BooleanTest *test)
 
 static AstNode *convert_func_call(Parse *p, const FuncCall *call)
 {
+    AstNode *try_cast = carrier_try_cast(p, call);
+
+    if (try_cast)
+        return try_cast;
     AstFuncCall *out = PARSE_NEW(p, AST_FUNC_CALL, AstFuncCall, call->location);
     const Node *first = call->args ? linitial(call->args) : NULL;
 
@@ -310,7 +314,7 @@ static AstNode *convert_func_call(Parse *p, const FuncCall *call)
     if (out->sql_syntax && first != NULL && IsA(first, ParamRef) &&
         str_is(out->name.name, "extract"))
         return refuse_param(p, (const ParamRef *)first);
-    out->args = parse_exprs(p, call->args);
+    out->args = parse_exprs(p, carrier_null_treatment(call, out));
     out->order = parse_list(p, call->agg_order, parse_sort_key);
     out->filter = parse_expr(p, call->agg_filter);
     if (call->over != NULL)

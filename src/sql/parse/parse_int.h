@@ -10,6 +10,7 @@
 
 #include "nodes/parsenodes.h"
 #include "nodes/pg_list.h"
+#include "parser/parser.h"
 
 #include "sql/ast_partition.h"
 #include "sql/parse/parse.h"
@@ -56,6 +57,14 @@ typedef uint32_t ParseWords;
 void parse_set_scanner(Ctx *ctx, ParseWords as_names);
 /* The words that it has read since. */
 ParseWords parse_words_seen(void);
+
+/* Until the next call, the grammar gets its tokens from `replay`; NULL: from the scanner. */
+struct Replay;
+void parse_set_replay(struct Replay *replay);
+
+/* extension/reader.c: runs the grammar with our clauses added, in the current memory context.
+   Returns NULL or the error. REQUIRES: `mode` is that of statements or of an expression. */
+ErrorData *parse_extended(Str text, RawParseMode mode, List **out);
 
 /* parse_name.c: strings, names, types, options, roles, aliases. */
 Str parse_str(Parse *p, const char *text);

@@ -2,13 +2,15 @@
 //
 // Conversion of what every statement is made of: strings, names, type names, options, roles,
 // aliases, table references. Part of one sql_parse call; see parse_int.h for the sticky status.
-#include "sql/parse/parse_int.h"
+#include "sql/parse/extension/carrier.h"
 #include "types/number_text.h"
 
 Str parse_str(Parse *p, const char *text)
 {
     if (text == NULL)
         return (Str){NULL, 0};
+    if (UNLIKELY(carrier_is_mark(text)))
+        carrier_refuse(p, text);
     size_t length = strlen(text);
     return str_make(scope_strndup(p->scope, text, length), length);
 }

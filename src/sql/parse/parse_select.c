@@ -3,7 +3,7 @@
 // Conversion of SELECT, VALUES, set operations, WITH and the items of FROM. A chain of equal set
 // operations becomes one node with all its arms, however long it is. Part of one sql_parse call;
 // see parse_int.h for the sticky status.
-#include "sql/parse/parse_int.h"
+#include "sql/parse/extension/carrier.h"
 
 AstNode *parse_target(Parse *p, const Node *node)
 {
@@ -69,6 +69,10 @@ static AstNode *convert_table_sample(Parse *p, const RangeTableSample *range)
 
 static AstNode *convert_join(Parse *p, const JoinExpr *join)
 {
+    AstNode *reshape = carrier_reshape(p, join);
+
+    if (reshape)
+        return reshape;
     AstJoin *out = PARSE_NEW(p, AST_JOIN, AstJoin, -1);
 
     switch (join->jointype) {
@@ -80,7 +84,7 @@ static AstNode *convert_join(Parse *p, const JoinExpr *join)
     }
     out->natural = join->isNatural;
     out->left = parse_from_item(p, join->larg);
-    out->right = parse_from_item(p, join->rarg);
+    out->right = parse_from_item(p, carrier_asof(join, out));
     out->using_columns = parse_names(p, join->usingClause);
     out->using_alias = parse_alias(p, join->join_using_alias);
     out->on = parse_expr(p, join->quals);
@@ -162,8 +166,10 @@ static AstNode *convert_group_item(Parse *p, const Node *node)
         [GROUPING_SET_SETS] = AST_GROUPING_SETS,
     };
 
+    AstNode *all = carrier_group_by_all(p, node);
+
     if (!IsA(node, GroupingSet))
-        return parse_expr(p, node);
+        return all ? all : parse_expr(p, node);
     if (!parse_enter(p))
         return NULL;
     const GroupingSet *set = (const GroupingSet *)node;
@@ -221,13 +227,13 @@ static void convert_plain_select(Parse *p, const SelectStmt *select, AstSelect *
     out->distinct = select->distinctClause != NIL;
     if (out->distinct && linitial(select->distinctClause) != NULL)
         out->distinct_on = parse_exprs(p, select->distinctClause);
-    out->targets = parse_list(p, select->targetList, parse_target);
+    out->targets = carrier_targets(p, select->targetList);
     out->from = parse_list(p, select->fromClause, parse_from_item);
     out->where = parse_expr(p, select->whereClause);
     out->group = parse_list(p, select->groupClause, convert_group_item);
     out->group_distinct = select->groupDistinct;
     out->having = parse_expr(p, select->havingClause);
-    out->windows = parse_list(p, select->windowClause, parse_window);
+    out->windows = parse_list(p, carrier_qualify(p, select->windowClause, out), parse_window);
     out->values = parse_list(p, select->valuesLists, convert_values_row);
 }
 

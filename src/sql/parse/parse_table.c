@@ -4,7 +4,7 @@
 // TABLE AS, CREATE INDEX, CREATE VIEW. A constraint's DEFERRABLE words, which the grammar leaves as
 // constraints of their own beside it, are folded into it with PostgreSQL's checks. Part of one
 // sql_parse call; see parse_int.h for the sticky status.
-#include "sql/parse/parse_int.h"
+#include "sql/parse/extension/carrier.h"
 
 static char action_code(char action)
 {
@@ -257,7 +257,7 @@ AstNode *parse_create_table(Parse *p, const CreateStmt *create)
 {
     AstCreateTable *out = PARSE_NEW(p, AST_CREATE_TABLE, AstCreateTable, -1);
 
-    out->table = parse_table_ref(p, create->relation);
+    out->table = parse_table_ref(p, carrier_or_replace(create->relation, &out->or_replace));
     out->persistence = parse_persistence(create->relation);
     out->if_not_exists = create->if_not_exists;
     out->elements = parse_list(p, create->tableElts, convert_table_element);
@@ -278,7 +278,7 @@ static AstCreateTableAs *convert_into(Parse *p, const IntoClause *into)
 {
     AstCreateTableAs *out = PARSE_NEW(p, AST_CREATE_TABLE_AS, AstCreateTableAs, -1);
 
-    out->table = parse_table_ref(p, into->rel);
+    out->table = parse_table_ref(p, carrier_or_replace(into->rel, &out->or_replace));
     out->columns = parse_names(p, into->colNames);
     out->persistence = parse_persistence(into->rel);
     out->with_no_data = into->skipData;

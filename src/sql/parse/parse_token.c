@@ -3,15 +3,19 @@
 // Stands between the library's scanner and its grammar; tools/build-grammar puts it there. Versions
 // 16 to 18 restricted some words that applications and stored definitions use as names. When a text
 // does not parse, parse.c has them read as identifiers. Long texts are cancelled here too.
-#include "sql/parse/parse_int.h"
-
-#include "gramparse.h"
+#include "sql/parse/extension/tokens.h"
 
 static _Thread_local struct {
     Ctx *ctx;
     ParseWords as_names;
     ParseWords seen;
+    struct Replay *replay;
 } scanner;
+
+void parse_set_replay(struct Replay *replay)
+{
+    scanner.replay = replay;
+}
 
 void parse_set_scanner(Ctx *ctx, ParseWords as_names)
 {
@@ -48,12 +52,12 @@ static ParseWords word_of(int token)
     }
 }
 
-int parse_next_token(core_YYSTYPE *value, YYLTYPE *location, core_yyscan_t state);
-
 int parse_next_token(core_YYSTYPE *value, YYLTYPE *location, core_yyscan_t state)
 {
     if (scanner.ctx && ctx_check_cancel(scanner.ctx) != OK)
         ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED));
+    if (UNLIKELY(scanner.replay))
+        return reader_next_token(scanner.replay, value, location, state);
     int token = core_yylex(value, location, state);
     ParseWords word = word_of(token);
 

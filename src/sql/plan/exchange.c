@@ -3,6 +3,7 @@
 // Which expressions a fragment may have.
 // See exchange.h.
 #include "sql/plan/plan.h"
+#include "types/contrib/cube.h"
 #include "types/search/config.h"
 
 static bool find_variable(void *arg, Expr *expr)
@@ -40,6 +41,34 @@ static bool may_name_search_object(const Expr *expr)
            ts_config_by_oid(expr->constant.int64) == NULL;
 }
 
+/* Whether extra_float_digits or bytea_output decides the type's text. */
+static bool has_output_setting(Oid oid)
+{
+    const TypeInfo *info = type_info(oid);
+
+    if (info && info->category != 'G' && (info->element || info->subtype))
+        return has_output_setting(info->element ? info->element : info->subtype);
+    return oid == OID_FLOAT4 || oid == OID_FLOAT8 || oid == OID_BYTEA || oid == OID_CUBE ||
+           oid == OID_EARTH || (info && info->category == 'G');
+}
+
+static bool is_text(Oid oid)
+{
+    const TypeInfo *info = type_info(oid);
+
+    return info && (info->category == 'S' || (info->element && is_text(info->element)));
+}
+
+/* PostgreSQL calls such a conversion immutable, but the data nodes lack the session's settings. */
+static bool prints_by_setting(const Expr *expr, uint32_t at)
+{
+    Oid type = expr->args[at]->type.oid;
+    bool takes_as_is = expr->kind != EXPR_CAST && at < expr->func.info->args_count &&
+                       expr->func.info->args[at] == type;
+
+    return !takes_as_is && is_text(expr->type.oid) && has_output_setting(type);
+}
+
 /* Of the node alone: its arguments are replaced by constants of their types. */
 static bool is_immutable_call(const Expr *expr)
 {
@@ -52,6 +81,7 @@ static bool is_immutable_call(const Expr *expr)
     for (uint32_t i = 0; i < expr->args_count; i++) {
         alone.args[i] = expr->args[i]->kind == EXPR_CONST ? expr->args[i]
                                                           : expr_null(scope, expr->args[i]->type);
+        is_plain &= !prints_by_setting(expr, i);
         is_plain &= compares ||
                     !(needs_catalog(expr->args[i]->type) || may_name_search_object(expr->args[i]));
     }

@@ -200,7 +200,7 @@ static bool node_same(const Expr *a, const Expr *b)
     case EXPR_IS_BOOL: return a->test.negated == b->test.negated && a->test.test == b->test.test;
     case EXPR_SUBQUERY: return a->subquery.plan == b->subquery.plan;
     case EXPR_AGG: return agg_same(a, b);
-    case EXPR_WINDOW: return a->window == b->window;
+    case EXPR_WINDOW: return a->window == b->window && a->ignores_nulls == b->ignores_nulls;
     default: return true;
     }
 }

@@ -111,7 +111,10 @@ struct Expr {
             struct SortKey *order; /* ORDER BY inside the call */
             uint32_t order_count;
         } agg;
-        const WindowInfo *window; /* WINDOW */
+        struct { /* WINDOW */
+            const WindowInfo *window;
+            bool ignores_nulls;
+        };
     };
 };
 

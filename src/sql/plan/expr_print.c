@@ -343,7 +343,10 @@ void expr_print_in(ExprPrinter *p, const Expr *expr)
     case EXPR_SUBSCRIPT: print_subscript(p, expr); break;
     case EXPR_SUBQUERY: print_subquery(p, expr); break;
     case EXPR_AGG: print_agg(p, expr); break;
-    case EXPR_WINDOW: print_call(p, expr, expr->window->name); break;
+    case EXPR_WINDOW:
+        print_call(p, expr, expr->window->name);
+        strbuf_append_c(p->out, expr->ignores_nulls ? " IGNORE NULLS" : "");
+        break;
     }
 }
 

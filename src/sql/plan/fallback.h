@@ -8,6 +8,10 @@
 
 #include "sql/plan/plan.h"
 
+/* A plan that costs more does not start on an event loop, and one whose attempt (SETOP_ATTEMPT)
+   gives way to such a plan leaves it. */
+#define CHEAP_COST_MAX 5000.0
+
 typedef enum FallbackKind {
     /* The node runs many times, and is invariant: it gives the same rows each time. They are
        stored once. */

@@ -39,6 +39,12 @@ typedef struct ScanBranch {
 } ScanBranch;
 typedef ARRAY(ScanBranch) ScanBranches;
 
+/* Other indexes that an index scan may turn to if its own range proves long. */
+typedef struct ScanRivals {
+    ScanBranches branches; /* each is a group of its own, and has no list of values */
+    ExprList rechecks;     /* what the scan's bounds say, as `column side <op> value` or reversed */
+} ScanRivals;
+
 static inline bool key_bounds_has_list(const KeyBounds *bounds)
 {
     return bounds->in_count || bounds->array;

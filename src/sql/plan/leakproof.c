@@ -105,59 +105,16 @@ bool expr_may_join_policy(const Expr *expr)
     return is_safe(expr, true);
 }
 
-typedef struct Steadiness {
-    bool may_change_settings;
-    uint32_t depth; /* of subqueries */
-    bool is_unsteady;
-} Steadiness;
-
-static bool find_unsteady(void *arg, Expr *expr);
-
-static void check_steady(void *arg, Expr **expr)
-{
-    expr_walk(*expr, find_unsteady, arg);
-}
-
-static void check_steady_plan(Steadiness *s, Plan *plan)
-{
-    plan_each_expr(plan, check_steady, s);
-    for (int i = 0; i < 2 && plan->children[i]; i++)
-        check_steady_plan(s, plan->children[i]);
-}
-
-/* A routine could tell that it is called again. A setting can change within the statement, or
-   between two fetches; but a subquery has its result before the first row is fetched. One that
-   locks rows is steady, because its copies share one run. */
-static bool find_unsteady(void *arg, Expr *expr)
-{
-    Steadiness *s = arg;
-
-    if (expr->kind == EXPR_SUBQUERY) {
-        s->depth++;
-        check_steady_plan(s, expr->subquery.plan);
-        s->depth--;
-    } else if (expr->kind == EXPR_FUNC) {
-        s->is_unsteady |=
-            expr->func.info->is_routine || expr->func.info->volatility == VOLATILE ||
-            (expr->func.info->is_session_constant && (s->depth == 0 || s->may_change_settings));
-    }
-    return true;
-}
-
-Expr *leakproof_but_for_value(const Expr *condition, bool may_change_settings)
+int leakproof_but_for_value(const Expr *condition)
 {
     if ((condition->kind != EXPR_FUNC && condition->kind != EXPR_ANY) || !is_comparison(condition))
-        return NULL;
+        return -1;
     for (int side = condition->kind == EXPR_ANY; side < 2; side++) {
-        Expr *value = condition->args[side];
-        Steadiness steadiness = {.may_change_settings = may_change_settings};
-
-        expr_walk(value, find_unsteady, &steadiness);
-        if (!steadiness.is_unsteady && !depends_on_row(value) && depends_on_row(condition) &&
+        if (!depends_on_row(condition->args[side]) && depends_on_row(condition) &&
             is_safe(condition->args[!side], false))
-            return value;
+            return side;
     }
-    return NULL;
+    return -1;
 }
 
 Plan *plan_barrier(Scope *scope, Plan *child)

@@ -12,9 +12,9 @@ bool expr_is_leakproof(const Expr *expr);
 /* Also accepts a comparison with any stable value that reads no column, such as $1 + 1. It can
    bound an index scan, but as a filter it must follow the policy. */
 bool expr_may_join_policy(const Expr *expr);
-/* Of a comparison that is leakproof once its value, such as now() - $1, is known not to fail: that
-   value. NULL for any other condition. */
-Expr *leakproof_but_for_value(const Expr *condition, bool may_change_settings);
+/* Of a comparison that is leakproof but for an operand that reads no column, such as now() - $1:
+   the position of that operand. -1 for any other condition. */
+int leakproof_but_for_value(const Expr *condition);
 /* A LIMIT node over `child` that only leakproof conditions move through. */
 Plan *plan_barrier(Scope *scope, Plan *child);
 /* Comparing or hashing its values cannot fail. */

@@ -4,8 +4,8 @@
 // nearest rows that pass its filters, and the top-N sort above it ranks the rest exactly. If a join
 // or filter lies between the two, a second sort, the cut, stands directly above the scan. Its limit
 // is open, and the executor raises it until the upper sort has enough rows. The index is a vector
-// index, or an geometric one with cells. Below row locks or WITH TIES, the sort has no number of
-// rows, and the executor searches such an index in rounds. Any thread.
+// index, or a geometric one with cells. Below row locks, or joins that look up rows, the
+// sort has no number of rows, and the executor searches such an index in rounds. Any thread.
 #ifndef DBASPOT_SQL_PLAN_NEAREST_H
 #define DBASPOT_SQL_PLAN_NEAREST_H
 

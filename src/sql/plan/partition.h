@@ -58,6 +58,9 @@ typedef struct PartitionRouting {
     U64Map *by_relation; /* RoutingNode */
     bool moves_rows;     /* an UPDATE that may change a key column */
     bool has_triggers, has_before_row;
+    /* The statement has runs_routines only because it binds partitions late, and none of them had
+       a trigger or a routine when it was planned. */
+    bool expects_no_routines;
 } PartitionRouting;
 
 /* The nodes that stand between a union of partitions and its arms. Without input they give no rows.

@@ -34,6 +34,8 @@ typedef struct PartitionSurvey {
     bool is_outline;            /* the binding has left out partitions that may matter */
     uint32_t target_partitions; /* of an INSERT that the trial has left to late binding; else 0 */
     bool is_small_insert;       /* the second binding does the same */
+    /* The late ones of this binding that have not set Binder.runs_routines as a precaution. */
+    ARRAY(struct PartitionRouting *) forecast_routings;
 } PartitionSurvey;
 
 #endif

@@ -56,6 +56,8 @@ void plan_each_bound(ScanPlan *scan, VisitExpr visit, void *arg)
         key_bounds_each_expr(&scan->branches.data[i].bounds, visit, arg);
         each_one(&scan->branches.data[i].matches_all, visit, arg);
     }
+    for (uint32_t i = 0; scan->rivals && i < scan->rivals->branches.count; i++)
+        key_bounds_each_expr(&scan->rivals->branches.data[i].bounds, visit, arg);
 }
 
 static void each_operand(TermPlan *terms, VisitExpr visit, void *arg)
@@ -133,6 +135,8 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
     switch (plan->kind) {
     case PLAN_SCAN:
         each_in_list(&plan->scan.filters, visit, arg);
+        if (plan->scan.rivals)
+            each_in_list(&plan->scan.rivals->rechecks, visit, arg);
         if (scan_sweep(&plan->scan))
             visit(arg, &scan_sweep(&plan->scan)->point);
         plan_each_bound(&plan->scan, visit, arg);
@@ -150,6 +154,7 @@ void plan_each_expr(Plan *plan, VisitExpr visit, void *arg)
     case PLAN_FILTER: each_in_list(&plan->filter.conditions, visit, arg); break;
     case PLAN_PROJECT: each_in_list(&plan->project.exprs, visit, arg); break;
     case PLAN_PROJECT_SET: each_in_list(&plan->project_set.exprs, visit, arg); break;
+    case PLAN_ASOF_JOIN:
     case PLAN_JOIN: each_of_join(&plan->join, visit, arg); break;
     case PLAN_AGGREGATE:
         each_in_list(&plan->aggregate.groups, visit, arg);

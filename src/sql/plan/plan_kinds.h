@@ -14,6 +14,7 @@ typedef enum PlanKind {
     PLAN_FILTER,
     PLAN_PROJECT,
     PLAN_JOIN,
+    PLAN_ASOF_JOIN, /* each left row with the nearest right row; see AsofMatch */
     PLAN_AGGREGATE,
     PLAN_DISTINCT, /* all columns, or DISTINCT ON (keys): first row of each in the child's order */
     PLAN_SORT,     /* with limit: top-N */
@@ -40,6 +41,10 @@ typedef enum JoinType {
     JOIN_MARK,      /* the left's columns and one boolean (may be NULL): IN / EXISTS as a value */
     JOIN_SINGLE, /* LEFT, but more than one match is E_CARDINALITY_VIOLATION: scalar subqueries */
 } JoinType;
+
+/* A PLAN_ASOF_JOIN uses Plan.join: its type is inner or left, and it has keys but no conditions.
+   The last pair of keys compares as `left >= right` and so on, and the others are equal. */
+typedef enum AsofMatch { ASOF_GE, ASOF_GT, ASOF_LE, ASOF_LT } AsofMatch;
 
 typedef enum JoinMethod { JOIN_METHOD_NONE, JOIN_HASH, JOIN_NESTED_LOOP, JOIN_INDEX } JoinMethod;
 typedef enum AggMethod { AGG_METHOD_NONE, AGG_HASH, AGG_PLAIN } AggMethod;

@@ -502,7 +502,8 @@ static const char *join_words(const JoinPlan *join)
     return "";
 }
 
-static void print_hash_cond(PlanPrinter *p, const JoinPlan *join, ExplainNode *node)
+/* `last`: how the last pair of keys compares; NULL: like the others. */
+static void print_keys(PlanPrinter *p, const JoinPlan *join, ExplainNode *node, const char *last)
 {
     const ExprList *outer = join->build_left ? &join->right_keys : &join->left_keys;
     const ExprList *inner = join->build_left ? &join->left_keys : &join->right_keys;
@@ -515,12 +516,29 @@ static void print_hash_cond(PlanPrinter *p, const JoinPlan *join, ExplainNode *n
         bool null_safe = join->null_safe && join->null_safe[i];
         strbuf_append_c(p->out, i > 0 ? " AND (" : "(");
         expr_print_in(&line, outer->data[i]);
-        strbuf_append_c(p->out, null_safe ? " IS NOT DISTINCT FROM " : " = ");
+        if (last && i + 1 == outer->count)
+            strbuf_append_c(p->out, last);
+        else
+            strbuf_append_c(p->out, null_safe ? " IS NOT DISTINCT FROM " : " = ");
         expr_print_in(&line, inner->data[i]);
         strbuf_append_char(p->out, ')');
     }
     strbuf_append_c(p->out, outer->count > 1 ? ")" : "");
-    add_text(p, node, "Hash Cond", take_value(p));
+    add_text(p, node, last ? "Asof Cond" : "Hash Cond", take_value(p));
+}
+
+static void print_asof_join(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
+                            const Above *above)
+{
+    static const char *const symbols[] = {
+        [ASOF_GE] = " >= ", [ASOF_GT] = " > ", [ASOF_LE] = " <= ", [ASOF_LT] = " < "};
+    const char *title = plan->join.type == JOIN_LEFT ? "Asof Left Join" : "Asof Join";
+    ExplainNode *node = print_head(p, plan, parent, title, above);
+
+    print_keys(p, &plan->join, node, symbols[plan->join.match]);
+    print_filter(p, node, NULL, above);
+    print_node(p, plan->children[0], node, (Above){0});
+    print_node(p, plan->children[1], node, (Above){0});
 }
 
 static void print_join(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
@@ -535,7 +553,7 @@ static void print_join(PlanPrinter *p, const Plan *plan, ExplainNode *parent, co
 
     if (hash) {
         bool left = join->build_left;
-        print_hash_cond(p, join, node);
+        print_keys(p, join, node, NULL);
         print_condition(p, node, "Join Filter", &join->residual);
         print_filter(p, node, NULL, above);
         print_node(p, plan->children[left ? 1 : 0], node, (Above){0});
@@ -808,6 +826,7 @@ static void print_node(PlanPrinter *p, const Plan *plan, ExplainNode *parent, Ab
     case PLAN_FILTER:
     case PLAN_PROJECT: print_through(p, plan, parent, above); break;
     case PLAN_JOIN: print_join(p, plan, parent, &above); break;
+    case PLAN_ASOF_JOIN: print_asof_join(p, plan, parent, &above); break;
     case PLAN_AGGREGATE: print_aggregate(p, plan, parent, &above); break;
     case PLAN_DISTINCT: print_distinct(p, plan, parent, &above); break;
     case PLAN_SORT: print_sort(p, plan, parent, &above); break;

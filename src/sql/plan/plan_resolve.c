@@ -156,6 +156,8 @@ static void resolve_join(Resolver *r, Plan *plan)
 static void resolve_scan(Resolver *r, Plan *plan, const Visible *index)
 {
     resolve_list(r, &plan->scan.filters, view_of(plan));
+    if (plan->scan.rivals)
+        resolve_list(r, &plan->scan.rivals->rechecks, view_of(plan));
     if (scan_sweep(&plan->scan))
         resolve_expr(r, &scan_sweep(&plan->scan)->point);
     r->view = index ? *index : (Visible){0};
@@ -254,6 +256,7 @@ static void resolve_exprs(Resolver *r, Plan *plan, const Visible *index)
     Visible child = view_of(plan->children[0]);
 
     switch (plan->kind) {
+    case PLAN_ASOF_JOIN:
     case PLAN_JOIN: resolve_join(r, plan); break;
     case PLAN_SCAN: resolve_scan(r, plan, index); break;
     case PLAN_VIRTUAL: resolve_list(r, &plan->virtual_table.filters, view_of(plan)); break;

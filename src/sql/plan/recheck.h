@@ -28,6 +28,8 @@ typedef struct RecheckStep {
 
 typedef struct Recheck {
     ARRAY(RecheckStep) steps;
+    /* Of a modification that reaches shards and has no side effects. It may as well run again. */
+    bool is_optional;
 } Recheck;
 
 /* Where a modification's input has the old row. The key follows it. */

@@ -63,6 +63,8 @@ static inline bool window_call_needs_partition(const WindowPlan *window, uint32_
     const Expr *call = window->calls.data[at];
     const WindowFrame *frame = &window->frames[window->frame_at[at]];
 
+    if (call->kind == EXPR_WINDOW && call->ignores_nulls)
+        return true;
     if (!window_call_reads_frame(call))
         return call->window->kind > WINDOW_DENSE_RANK && call->window->kind != WINDOW_LAG &&
                call->window->kind != WINDOW_LEAD;

@@ -6,6 +6,7 @@
 
 #include "catalog/system_views.h"
 #include "catalog/table_shards.h"
+#include "sql/plan/recheck.h"
 #include "sql/plan/routine_call.h"
 #include "sql/plan/seen_plans.h"
 
@@ -22,6 +23,16 @@ static bool is_named_type(Oid oid)
     const TypeInfo *info = type_info(oid);
 
     return info && (info->is_oid_alias || oid == OID_RECORD || type_is_user(oid));
+}
+
+static bool is_datetime_type(Oid oid)
+{
+    const TypeInfo *info = type_info(oid);
+
+    if (info && (info->element || info->subtype))
+        return is_datetime_type(info->element ? info->element : info->subtype);
+    return oid == OID_DATE || oid == OID_TIME || oid == OID_TIMETZ || oid == OID_TIMESTAMP ||
+           oid == OID_TIMESTAMPTZ || oid == OID_INTERVAL;
 }
 
 static void add_function(PlanTraits *traits, const FuncInfo *info)
@@ -44,6 +55,9 @@ static bool add_node(void *arg, Expr *expr)
 
     if (expr->kind == EXPR_FUNC || expr->kind == EXPR_NULLIF || expr->kind == EXPR_ANY)
         add_function(traits, expr->func.info);
+    else if (expr->kind == EXPR_CONST)
+        traits->has_datetime_constant |=
+            !expr->constant.is_null && is_datetime_type(expr->type.oid);
     else if (expr->kind == EXPR_CAST)
         traits->needs_session_thread |=
             is_named_type(expr->type.oid) || is_named_type(expr->args[0]->type.oid);
@@ -83,7 +97,8 @@ static void add_modification(Walk *walk, const ModifyPlan *modify)
     const TriggerSet *set = modify->triggers;
 
     walk->traits.removes_keys |= removes_keys(modify);
-    walk->traits.has_recheck |= modify->recheck || modify->conflict;
+    walk->traits.has_recheck |=
+        (modify->recheck && !modify->recheck->is_optional) || modify->conflict;
     for (uint32_t i = 0; set && i < set->triggers.count; i++) {
         if (set->triggers.data[i].when)
             expr_walk(set->triggers.data[i].when, add_node, walk);

@@ -278,6 +278,7 @@ static void verify_shape(Verifier *v, const Plan *plan)
     case PLAN_EXCHANGE: verify_same_columns(v, plan, child); break;
     case PLAN_PROJECT: verify_row(v, plan, &plan->project.exprs); break;
     case PLAN_PROJECT_SET: verify_row(v, plan, &plan->project_set.exprs); break;
+    case PLAN_ASOF_JOIN:
     case PLAN_JOIN: verify_join(v, plan); break;
     case PLAN_AGGREGATE:
         verify_computed(v, plan, 0, &plan->aggregate.groups);
@@ -315,6 +316,7 @@ static int children_count(PlanKind kind)
     case PLAN_VALUES:
     case PLAN_ROWS:
     case PLAN_CTE_REF: return 0;
+    case PLAN_ASOF_JOIN:
     case PLAN_JOIN:
     case PLAN_SETOP:
     case PLAN_CTE:

@@ -26,6 +26,8 @@ static void redacts_secrets(void **state UNUSED)
 {
     static const char *const cases[][2] = {
         {"SELECT 'plain', 1 -- note", NULL},
+        {"SELECT try_cast(password AS text) = 'x'", "SELECT try_cast(password AS text) = '***'"},
+        {"PIVOT t ON password IN ('x')", "PIVOT t ON password IN ('***')"},
         {"ALTER ROLE a PASSWORD 'x''y'", "ALTER ROLE a PASSWORD '***'"},
         {"alter role a PassWord E'x\\'y' login", "alter role a PassWord '***' login"},
         {"alter role a password 'x\\' login", "alter role a password '***' login"},

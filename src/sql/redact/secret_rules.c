@@ -41,6 +41,8 @@ static Str string_of(const AstNode *node)
 {
     if (ast_is(node, AST_CAST))
         node = ((const AstCast *)node)->arg;
+    else if (ast_is(node, AST_TRY_CAST))
+        node = ((const AstTryCast *)node)->arg;
     return ast_is_string(node) ? ((const AstConst *)node)->text : (Str){0};
 }
 
@@ -162,6 +164,7 @@ static bool is_sensitive(const AstNode *node)
                (ast_is(part->steps.items[0], AST_SUBSCRIPT) && is_sensitive(part->arg));
     }
     case AST_CAST: return is_sensitive(((const AstCast *)node)->arg);
+    case AST_TRY_CAST: return is_sensitive(((const AstTryCast *)node)->arg);
     case AST_COLLATE: return is_sensitive(((const AstCollate *)node)->arg);
     case AST_COALESCE: return is_sensitive(((const AstCoalesce *)node)->args.items[0]);
     case AST_OP: {
@@ -403,6 +406,9 @@ void secret_rules_apply(SecretRules *self, AstNode *node)
     case AST_LIKE: compare(self, AS(AstLike)->arg, AS(AstLike)->pattern); break;
     case AST_SUBLINK: compare(self, AS(AstSublink)->test, AS(AstSublink)->query); break;
     case AST_IN_LIST: compare_with_each(self, AS(AstInList)->arg, &AS(AstInList)->items); break;
+    case AST_PIVOT_KEY:
+        compare_with_each(self, AS(AstPivotKey)->key, &AS(AstPivotKey)->values);
+        break;
     case AST_CASE: compare_with_each(self, AS(AstCase)->arg, &AS(AstCase)->whens); break;
     case AST_FUNC_CALL: apply_call(self, AS(AstFuncCall)); break;
     case AST_NAMED_ARG: hide_if_named(self, AS(AstNamedArg)->name, AS(AstNamedArg)->arg); break;

@@ -22,6 +22,7 @@ AstAlias **capture_item_alias(AstNode *node)
     switch (node->kind) {
     case AST_TABLE_REF: return &((AstTableRef *)node)->alias;
     case AST_SUBSELECT: return &((AstSubselect *)node)->alias;
+    case AST_RESHAPE: return &((AstReshape *)node)->alias;
     case AST_RANGE_FUNCTION: return &((AstRangeFunction *)node)->alias;
     case AST_JOIN:
         return ((AstJoin *)node)->alias ? &((AstJoin *)node)->alias

@@ -24,7 +24,7 @@ void stored_trace_init(Scope *scope, BindTrace *trace, BindEnv *env)
                          .extensions = u64map_new(scope),
                          .stars = u64map_new(scope),
                          .routines = u64map_new(scope),
-                         .expanded_sets = u64map_new(scope),
+                         .replacements = u64map_new(scope),
                          .keywords = u64map_new(scope),
                          .natural_joins = u64map_new(scope)};
     env->trace = trace;
@@ -166,12 +166,13 @@ static void resolve_join(Resolver *r, AstJoin *join)
     }
 }
 
-static void resolve_sets(Resolver *r, AstNode **node)
+/* The binder may have bound another tree in the node's place. */
+static void resolve_replacement(Resolver *r, AstNode **node)
 {
-    AstNode *expanded = u64map_get(r->trace.expanded_sets, (uintptr_t)*node);
+    AstNode *replacement = u64map_get(r->trace.replacements, (uintptr_t)*node);
 
-    if (expanded)
-        *node = expanded;
+    if (replacement)
+        *node = replacement;
 }
 
 static void resolve_collation(Resolver *r, AstName *name)
@@ -309,6 +310,7 @@ static bool visit(void *arg, AstNode **node)
 
     if (r->status != OK)
         return false;
+    resolve_replacement(r, node);
     *node = stored_expand_operators(r->scope, r->trace.routines, *node);
     const Object *extension = u64map_get(r->trace.extensions, trace_key((*node)->location));
     if (extension && (*node)->kind == AST_LIKE)
@@ -340,7 +342,6 @@ static bool visit(void *arg, AstNode **node)
     case AST_INDIRECTION: resolve_indirection(r, node); break;
     case AST_TABLE_REF: resolve_relation(r, &((AstTableRef *)*node)->name); break;
     case AST_ROW: expand_stars(r, &((AstRow *)*node)->args); break;
-    case AST_RANGE_FUNCTION: resolve_sets(r, node); break;
     case AST_JOIN: resolve_join(r, (AstJoin *)*node); break;
     default: break;
     }

@@ -598,7 +598,7 @@ static bool needs_cast(const AstNode *parent, AstNode *const *slot)
     if (ast_is(parent, AST_SELECT)) {
         const AstSelect *select = (const AstSelect *)parent;
 
-        return slot != &select->where && slot != &select->having;
+        return slot != &select->where && slot != &select->having && slot != &select->qualify;
     }
     return ast_is(parent, AST_SORT_KEY) || ast_is(parent, AST_GROUPING_SET) ||
            ast_is(parent, AST_ROWS_FROM_ITEM) ||

@@ -126,6 +126,9 @@ static bool print_child(void *arg, AstNode **slot)
         return true;
     if (ast_is(children->parent, AST_JSON) && slot == &((AstJson *)children->parent)->returning)
         return false;
+    if (ast_is(children->parent, AST_TRY_CAST) &&
+        slot == &((AstTryCast *)children->parent)->fallback)
+        return false;
     if (node->kind == AST_SORT_KEY && ((AstSortKey *)node)->order == AST_SORT_ASC)
         ((AstSortKey *)node)->order = AST_SORT_DEFAULT;
     if (!show_is_xml(node) && (ast_is(children->parent, AST_ROWS_FROM_ITEM) ||

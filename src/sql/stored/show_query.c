@@ -98,16 +98,11 @@ static void print_from(const Printer *p, AstNode *node, bool is_right);
 
 static void print_join(const Printer *p, AstJoin *join, bool wraps)
 {
-    static const char *const words[] = {[AST_JOIN_INNER] = "JOIN ",
-                                        [AST_JOIN_LEFT] = "LEFT JOIN ",
-                                        [AST_JOIN_RIGHT] = "RIGHT JOIN ",
-                                        [AST_JOIN_FULL] = "FULL JOIN "};
-
     put(p, wraps ? "(" : "");
     print_from(p, join->left, false);
     show_line(p->out, p->margin, "     ");
     put(p, join->natural ? "NATURAL " : join->on || join->using_columns.count ? "" : "CROSS ");
-    put(p, words[join->type]);
+    put(p, sql_join_words(join));
     print_from(p, join->right, true);
     if (join->using_columns.count) {
         put(p, " USING (");
@@ -151,14 +146,15 @@ static void print_from(const Printer *p, AstNode *node, bool is_right)
         print_item(p, node);
     }
     if (alias) {
-        put(p, " ");
+        /* In a statement with one of our own clauses, these words could be read as keywords. */
+        put(p, str_is(alias->name, "asof") || str_is(alias->name, "qualify") ? " AS " : " ");
         print_name(p, alias->name, &alias->columns);
     }
 }
 
 static void print_key(const Printer *p, AstNode *node)
 {
-    if (node->kind == AST_GROUPING_SET) {
+    if (node->kind == AST_GROUPING_SET || node->kind == AST_STAR) {
         print_item(p, node);
         return;
     }
@@ -242,6 +238,7 @@ static void print_select(const Printer *p, const AstSelect *select)
                print_key);
     print_clause(p, " HAVING ", select->having);
     print_list(p, "  WINDOW ", &select->windows, print_item);
+    print_clause(p, " QUALIFY ", select->qualify);
 }
 
 static void print_cte(const Printer *p, AstNode *node)

@@ -25,7 +25,7 @@ typedef struct BindTrace {
     U64Map *extensions;    /* trace_key of a call -> the Object of its extension */
     U64Map *stars;         /* trace_key -> AstList of AstColumnRef */
     U64Map *natural_joins; /* address of the AstJoin -> AstNames: its resolved USING list */
-    U64Map *expanded_sets; /* address of an AstRangeFunction -> the one to store in its place */
+    U64Map *replacements;  /* address of an AstNode -> the one to store in its place */
     U64Map *routines;      /* trace_key -> the user-defined routine or operator */
     U64Map *keywords;      /* trace_key of a name that is a call, not a column -> the Expr */
     StoredReferences keys; /* primary keys that made other columns functionally dependent */

@@ -2,6 +2,7 @@
 //
 // Token-level steps of the parser. Embedded SQL is delimited here and handed to the SQL parser as
 // text. See parser.h.
+#include "base/hash.h"
 #include "features/plpgsql/compile/parser.h"
 #include "sql/ast_walk.h"
 #include "sql/parse/parse.h"
@@ -118,6 +119,15 @@ Str pl_text_until(PlParser *p, const char *words)
     return p->status == OK ? (Str){start, (size_t)(p->consumed - start)} : STR("");
 }
 
+/* By the routine and the place in its body. An anonymous block has none. */
+static uint64_t query_identity(const PlParser *p)
+{
+    const Object *routine = &p->routine->head.object;
+    uint64_t place = (uint64_t)(p->consumed - p->lexer.text.ptr);
+
+    return routine->oid ? hash_combine(hash_combine(routine->oid, routine->version), place) | 1 : 0;
+}
+
 PlExpr *pl_make_query(PlParser *p, Str text)
 {
     PlExpr *expr = scope_new(p->scope, PlExpr);
@@ -131,6 +141,7 @@ PlExpr *pl_make_query(PlParser *p, Str text)
                           ((AstStatement *)statements.items[0])->body);
     else
         pl_syntax_error(p);
+    expr->query.identity = query_identity(p);
     return expr;
 }
 

@@ -4,6 +4,7 @@
 // level keeps them, the expression gets the column that will hold the result. An aggregate whose
 // arguments are all of an enclosing query belongs to that query.
 #include "func/adapt/adapt.h"
+#include "func/analytics/sketch.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/expr/same_key.h"
 #include "sql/bind/expr/strict.h"
@@ -13,6 +14,7 @@
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/exchange.h"
 
 const char *bind_clause_words(Clause clause)
 {
@@ -25,6 +27,7 @@ const char *bind_clause_words(Clause clause)
         [CLAUSE_FROM_SUBSELECT] = "FROM clause of their own query level",
         [CLAUSE_GROUP] = "GROUP BY",
         [CLAUSE_HAVING] = "HAVING",
+        [CLAUSE_QUALIFY] = "QUALIFY",
         [CLAUSE_ORDER] = "ORDER BY",
         [CLAUSE_DISTINCT_ON] = "DISTINCT ON",
         [CLAUSE_LIMIT] = "LIMIT",
@@ -144,6 +147,7 @@ static Status check_allowed(Binder *b, const Level *level, Expr *agg, int32_t lo
     switch (level->clause) {
     case CLAUSE_TARGETS:
     case CLAUSE_HAVING:
+    case CLAUSE_QUALIFY:
     case CLAUSE_ORDER:
     case CLAUSE_WINDOW:
     case CLAUSE_DISTINCT_ON: break;
@@ -301,7 +305,7 @@ static Status choose(Binder *b, const AstFuncCall *ast, Expr *agg, const AggInfo
     Status st = OK;
     Oid inputs[4];
     uint32_t all_count, count = 0;
-    const AggInfo *const *all = agg_overloads(ast->name.name, &all_count);
+    const AggInfo *const *all = agg_overloads_or_extras(ast->name.name, &all_count);
     Candidate *candidates = scope_new_array(b->scope, Candidate, all_count);
 
     TRY(bind_user_aggregate(b, ast, agg, out));
@@ -416,7 +420,7 @@ static Status check_within_group(Binder *b, const AstFuncCall *ast)
 {
     Status st = OK;
     uint32_t count;
-    const AggInfo *const *all = agg_overloads(ast->name.name, &count);
+    const AggInfo *const *all = agg_overloads_or_extras(ast->name.name, &count);
 
     if (bind_is_user_aggregate(b, ast) || all[0]->ordered_set == ast->within_group)
         goto done;
@@ -450,6 +454,42 @@ done:
     return st;
 }
 
+/* What the declared types cannot demand of the second argument. */
+static Status check_second_argument(Binder *b, Expr *agg)
+{
+    Status st = OK;
+    const AggInfo *info = agg->agg.info;
+
+    if (agg_picks_by_key(info)) {
+        TRY(bind_resolve_unknown(b, &agg->args[1]));
+        TRY(bind_check_ordering(b, agg->args[1]->type.oid, bind_start(agg->args[1])));
+    } else if (info->keeps_input && agg->args_count > 1 && !expr_is_invariant(agg->args[1])) {
+        BIND_FAIL(b, bind_start(agg->args[1]), E_INVALID_PARAMETER_VALUE,
+                  "the second argument of %s must be the same for all rows", info->name);
+    }
+done:
+    return st;
+}
+
+static Status check_sketch_arguments(Binder *b, Expr *agg)
+{
+    Status st = OK;
+
+    TRY(bind_resolve_unknown(b, &agg->args[0]));
+    if (sketch_lists_values(agg->agg.info))
+        TRY(bind_check_ordering(b, agg->args[0]->type.oid, bind_start(agg->args[0])));
+    else
+        TRY(bind_check_equality(b, agg->args[0]->type.oid, bind_start(agg->args[0])));
+    for (uint32_t i = 1; i < agg->args_count; i++) {
+        if (!expr_is_invariant(agg->args[i]))
+            BIND_FAIL(b, bind_start(agg->args[i]), E_INVALID_PARAMETER_VALUE,
+                      "argument %u of %s must be the same for all rows", i + 1,
+                      agg->agg.info->name);
+    }
+done:
+    return st;
+}
+
 /* The call with its arguments, its overload chosen. */
 static Status bind_agg_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
@@ -461,6 +501,9 @@ static Status bind_agg_call(Binder *b, Level *level, const AstFuncCall *ast, Exp
     TRY(bind_agg_parts(b, level, ast, agg));
     TRY(choose(b, ast, agg, &agg->agg.info));
     TRY(coerce_agg_args(b, ast, agg, &poly));
+    TRY(check_second_argument(b, agg));
+    if (agg_is_sketch(agg->agg.info))
+        TRY(check_sketch_arguments(b, agg));
     agg->agg.distinct = ast->distinct;
     agg->type = agg_type(agg, &poly);
     agg->location = ast->node.location;

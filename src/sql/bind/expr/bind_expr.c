@@ -3,6 +3,7 @@
 // Expressions: the dispatch over the tree's nodes, and the nodes that need a few lines only. Every
 // other file here binds one family of nodes and comes back through bind_expr for its operands. One
 // thread.
+#include "sql/bind/analytic/analytic.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
@@ -91,6 +92,7 @@ static Status bind_node(Binder *b, Level *level, const AstNode *node, Expr **out
     case AST_NULLIF: return bind_nullif(b, level, (const AstNullIf *)node, out);
     case AST_MIN_MAX: return bind_min_max(b, level, (const AstMinMax *)node, out);
     case AST_CAST: return bind_cast(b, level, (const AstCast *)node, out);
+    case AST_TRY_CAST: return bind_try_cast(b, level, (const AstTryCast *)node, out);
     case AST_COLLATE: return bind_collate(b, level, (const AstCollate *)node, out);
     case AST_ARRAY: return bind_array(b, level, (const AstArray *)node, OID_INVALID, out);
     case AST_SUBLINK: return bind_sublink(b, level, (const AstSublink *)node, out);

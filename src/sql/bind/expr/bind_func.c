@@ -158,12 +158,13 @@ static bool is_visible(Binder *b, const Call *call, const char *extension)
     return extension ? bind_sees_extension(b, extension, call->schema) : is_built_in(call->schema);
 }
 
-static Status choose(Binder *b, const Call *call, const FuncInfo **out, const Oid **declared)
+static Status choose_among(Binder *b, const Call *call, bool extras, const FuncInfo **out,
+                           const Oid **declared)
 {
     Status st = OK;
     Oid inputs[CALL_ARGS_MAX];
     uint32_t all_count, count = 0;
-    const FuncInfo *const *all = func_overloads(call->name, &all_count);
+    const FuncInfo *const *all = (extras ? func_extras : func_overloads)(call->name, &all_count);
     Candidate *candidates = scope_new_array(b->scope, Candidate, all_count + 1);
 
     for (uint32_t i = 0; i < call->args_count; i++)
@@ -194,6 +195,14 @@ static Status choose(Binder *b, const Call *call, const FuncInfo **out, const Oi
     }
 done:
     return st;
+}
+
+/* A call that is valid in PostgreSQL keeps its meaning: round(5, 2) stays numeric. */
+static Status choose(Binder *b, const Call *call, const FuncInfo **out, const Oid **declared)
+{
+    Status st = choose_among(b, call, false, out, declared);
+
+    return st != OK || *out ? st : choose_among(b, call, true, out, declared);
 }
 
 // --- the call ----------------------------------------------------------------------------------
@@ -584,7 +593,7 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
         TRY(bind_model_call(b, level, ast, out));
     if (*out)
         return OK;
-    const AggInfo *const *aggs = agg_overloads(ast->name.name, &aggs_count);
+    const AggInfo *const *aggs = agg_overloads_or_extras(ast->name.name, &aggs_count);
     window_overloads(ast->name.name, &windows_count);
     bool built_in = is_visible(b, &call, aggs ? aggs[0]->extension : NULL);
     if (aggs && built_in)

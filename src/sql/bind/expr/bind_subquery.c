@@ -336,7 +336,7 @@ static Expr *match_earlier(Binder *b, Level *level, const AstNode *ast, Expr *ex
     SublinkEntry entry = {.ast = ast, .expr = expr, .in_aggregate = level->in_aggregate};
     bool must_match = level->in_aggregate || level->clause == CLAUSE_GROUP ||
                       level->clause == CLAUSE_ORDER || level->clause == CLAUSE_DISTINCT_ON ||
-                      level->clause == CLAUSE_HAVING ||
+                      level->clause == CLAUSE_HAVING || level->clause == CLAUSE_QUALIFY ||
                       (level->has_group_by &&
                        (level->clause == CLAUSE_TARGETS || level->clause == CLAUSE_WINDOW));
 

@@ -3,6 +3,7 @@
 // Calls with OVER. Like an aggregate, the call leaves its expression: the level keeps it together
 // with the number of its window, the expression gets the column that will hold the result. Windows
 // themselves are bound when the clauses before them are (bind_window.c).
+#include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/types/bind_collation.h"
@@ -21,7 +22,10 @@ static Status find_window(Binder *b, Level *level, const AstWindowDef *over, uin
     if (over->name.ptr)
         BIND_FAIL(b, over->node.location, E_UNDEFINED_OBJECT, "window \"%.*s\" does not exist",
                   STR_ARGS(over->name));
-    *out = level->windows.count;
+    for (*out = 0; *out < level->windows.count; ++*out) {
+        if (level->windows.data[*out].ast == over) /* QUALIFY has named the call */
+            goto done;
+    }
     array_push(b->scope, &level->windows, window);
 done:
     return st;
@@ -38,6 +42,7 @@ static Status check_allowed(Binder *b, const Level *level, int32_t location)
                   "aggregate function calls cannot contain window function calls");
     switch (level->clause) {
     case CLAUSE_TARGETS:
+    case CLAUSE_QUALIFY:
     case CLAUSE_ORDER:
     case CLAUSE_DISTINCT_ON: break;
     case CLAUSE_FRAME_RANGE:
@@ -62,7 +67,7 @@ static Status check_syntax(Binder *b, const AstFuncCall *ast, bool aggregate)
     if (ast->within_group && !aggregate)
         BIND_FAIL(b, location, E_WRONG_OBJECT_TYPE, "window function %.*s cannot have WITHIN GROUP",
                   STR_ARGS(name));
-    if (ast->distinct)
+    if (ast->distinct && !aggregate)
         BIND_FAIL(b, location, E_FEATURE_NOT_SUPPORTED,
                   "DISTINCT is not implemented for window functions");
     if (ast->order.count > 0 && !ast->within_group)
@@ -131,6 +136,7 @@ static Status bind_pure(Binder *b, Level *level, const AstFuncCall *ast, Expr **
     for (uint32_t i = 0; i < ast->args.count; i++)
         TRY(bind_expr(b, level, ast->args.items[i], &call->args[i]));
     TRY(choose(b, ast, call));
+    call->ignores_nulls = ast->ignores_nulls;
     call->location = ast->node.location;
     *out = call;
 done:
@@ -189,6 +195,16 @@ Status bind_window_call(Binder *b, Level *level, const AstFuncCall *ast, bool is
     level->no_sets = no_sets;
     TRY(st);
     TRY(check_syntax(b, ast, is_aggregate));
+    if (ast->ignores_nulls && (is_aggregate || call->window->kind < WINDOW_LAG))
+        BIND_FAIL(b, ast->node.location, E_WRONG_OBJECT_TYPE,
+                  "window function %.*s cannot have IGNORE NULLS", STR_ARGS(ast->name.name));
+    /* As with all window aggregates, the values come in the window's order. */
+    if (is_aggregate && call->agg.distinct && call->agg.order_count > 0) {
+        call->args_count = ast->args.count;
+        call->agg.order_count = 0;
+    }
+    for (uint32_t i = 0; ast->distinct && i < call->args_count; i++)
+        TRY(bind_check_equality(b, call->args[i]->type.oid, bind_start(call->args[i])));
     TRY(find_window(b, level, ast->over, &window));
     *out = place(b, level, call, window);
 done:

@@ -106,7 +106,7 @@ static bool merges_collations(const Expr *expr)
         return expr->func.info->oid != ROW_FUNC_OID && expr->func.info->oid != NAMED_ROW_FUNC_OID &&
                !expr_is_with_operand(expr);
     if (expr->kind == EXPR_AGG)
-        return !expr->agg.info->ordered_set;
+        return !expr->agg.info->ordered_set && !agg_picks_by_key(expr->agg.info);
     return expr->kind != EXPR_SUBQUERY;
 }
 

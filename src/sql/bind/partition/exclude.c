@@ -70,13 +70,15 @@ static void add_conjuncts(Binder *b, Level *level, AstNode *node, bool sees_all,
     error_clear(b->ctx); /* it names another table, or WHERE will report it */
 }
 
-/* Whether WHERE sees the table's columns under their own names. */
+/* Whether WHERE sees the table's columns under their own names. An as-of join needs all its right
+   rows, since without one it would choose another. */
 static bool is_exposed(const AstNode *item, const AstTableRef *ref)
 {
     const AstJoin *join = ast_is(item, AST_JOIN) ? (const AstJoin *)item : NULL;
 
     if (join)
-        return !join->alias && (is_exposed(join->left, ref) || is_exposed(join->right, ref));
+        return !join->alias &&
+               (is_exposed(join->left, ref) || (!join->asof && is_exposed(join->right, ref)));
     return item == &ref->node && !(ref->alias && ref->alias->columns.count);
 }
 
@@ -91,7 +93,7 @@ static bool find_window(void *found, AstNode **node)
 /* Whether dropping rows of its tables that have some value drops only results with that value. */
 static bool passes_conditions(const AstSelect *query)
 {
-    bool has_window = false;
+    bool has_window = query->qualify != NULL;
 
     for (uint32_t i = 0; i < query->targets.count; i++)
         ast_walk(&query->targets.items[i], find_window, &has_window);
@@ -150,7 +152,8 @@ static void add_view_conditions(Binder *b, const KnownView *above, Level *own, b
         const AstNode *value = ((const AstTarget *)targets->items[i])->value;
         bool is_name = ast_is(value, AST_COLUMN_REF);
         bool is_star = is_name && ((const AstColumnRef *)value)->star;
-        if (ast_is(value, AST_INDIRECTION) || (is_star && !is_alone))
+        if (ast_is(value, AST_INDIRECTION) ||
+            (is_star && (!is_alone || ((const AstColumnRef *)value)->excluded.count)))
             break; /* it may stand for any number of columns */
         for (uint32_t k = 0; is_star && k < item->columns_count; k++)
             map_column(b, &r, at + k, item->columns[k].expr);

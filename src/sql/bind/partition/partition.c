@@ -5,7 +5,7 @@
 #include "sql/bind/partition/partition.h"
 #include "catalog/row_stamp.h"
 #include "catalog/table_reach.h"
-#include "sql/bind/partition/surveyed.h"
+#include "sql/bind/partition/forecast.h"
 #include "sql/plan/partition_survey.h"
 #include "sql/plan/recheck.h"
 
@@ -310,6 +310,7 @@ typedef struct Routing {
     KnownRows known;
     bool only_scanned;   /* only the partitions in which rows are found get nodes */
     uint32_t leaves_max; /* the routing is given up beyond it; may be UINT32_MAX */
+    bool wants_batches;  /* it may send several new rows to shards */
     bool is_given_up, is_late;
 } Routing;
 
@@ -635,7 +636,35 @@ static uint32_t eager_leaves_max(const Routing *r, uint32_t expected_count)
         return UINT32_MAX;
     if (env->planner.fast_paths == FAST_PATHS_FORCE)
         return 0;
-    return expected_count < MANY_PARTITIONS ? MAX(limit - 1, 2 * expected_count) : UINT32_MAX;
+    if (expected_count >= MANY_PARTITIONS && !r->wants_batches)
+        return UINT32_MAX;
+    return MAX(limit - 1, 2 * expected_count);
+}
+
+static bool is_on_shards(const Routing *r)
+{
+    const Catalog *catalog = r->b->env->catalog;
+
+    return catalog_has_shards(catalog) && table_is_distributed(catalog, r->root->table->object.oid);
+}
+
+/* It is quickest to assume that a late leaf has a BEFORE trigger. But the rows then come one by
+   one, and each would take a round trip to its shard. */
+static Status expect_late_leaves(Routing *r)
+{
+    Status st = OK;
+    Binder *b = r->b;
+    PartitionForecast forecast = {.runs_routines = true,
+                                  .observes_order = r->root->kind == MODIFY_INSERT};
+
+    if (r->wants_batches) {
+        TRY(bind_partition_forecast(b, r->root, &forecast));
+        array_push(b->scope, &b->survey->forecast_routings, r->routing);
+    }
+    b->runs_routines |= forecast.runs_routines;
+    r->routing->has_before_row |= forecast.observes_order;
+done:
+    return st;
 }
 
 /* Gives nodes to all partitions that may get a new row, or, if they are more than `leaves_max`,
@@ -655,9 +684,9 @@ static Status add_destinations(Routing *r, uint32_t leaves_max)
     r->only_scanned = r->root->kind != MODIFY_INSERT;
     r->leaves_max = UINT32_MAX;
     r->is_given_up = false;
-    r->is_late = b->runs_routines = true;
+    r->is_late = true;
     TRY(add_leaves(r));
-    r->routing->has_before_row |= r->root->kind == MODIFY_INSERT; /* a late leaf may have one */
+    TRY(expect_late_leaves(r));
 done:
     return st;
 }
@@ -671,6 +700,7 @@ static Status add_query_leaves(Routing *r)
 
     if (leaves_max == UINT32_MAX || !(survey->is_trial || survey->is_small_insert))
         return add_leaves(r);
+    r->wants_batches = !survey->is_trial && is_on_shards(r);
     Status st = add_destinations(r, leaves_max ? MANY_PARTITIONS - 1 : 0);
 
     if (st == OK && r->is_late && survey->is_trial) {
@@ -683,29 +713,15 @@ static Status add_query_leaves(Routing *r)
     return st;
 }
 
-/* As eager_leaves_max, but unlimited where so many rows should travel to shards in batches. */
-static uint32_t eager_leaves_for(const Routing *r, uint32_t expected_count, double rows)
-{
-    const Catalog *catalog = r->b->env->catalog;
-    Oid table = r->root->table->object.oid;
-
-    if (rows > 1 && catalog_has_shards(catalog)) {
-        const PartitionMap *map = catalog_partition_map(catalog, r->b->scope, table);
-
-        if (rows > SHARDED_ROWS_PER_PARTITION * map->partitions.count &&
-            table_is_distributed(catalog, table))
-            return UINT32_MAX;
-    }
-    return eager_leaves_max(r, expected_count);
-}
-
 /* An INSERT whose leaves cannot be bound late gets an outline instead, if that is allowed. So does
    one in a cluster with shards, where a plan that names its leaf can run on an event loop. */
 static Status add_insert_leaves(Routing *r, const Plan *source)
 {
     Binder *b = r->b;
     uint32_t rows_count = bind_source_values(source)->values.rows_count;
-    uint32_t leaves_max = eager_leaves_for(r, rows_count, rows_count);
+
+    r->wants_batches = rows_count > 1 && is_on_shards(r);
+    uint32_t leaves_max = eager_leaves_max(r, rows_count);
 
     r->known.values = source->kind == PLAN_VALUES ? source : NULL;
     if (!b->env->may_outline || b->survey == NULL ||
@@ -765,8 +781,10 @@ Status bind_routing(Binder *b, ModifyPlan *modify, const Plan *source)
         TRY(add_insert_leaves(&r, source));
     else
         TRY(add_query_leaves(&r));
-    if (routing->moves_rows) /* any number of them */
-        TRY(add_destinations(&r, eager_leaves_for(&r, routing->leaves.count, UINT32_MAX)));
+    if (routing->moves_rows && is_on_shards(&r)) /* any number of rows, which need batches */
+        TRY(add_destinations(&r, UINT32_MAX));
+    else if (routing->moves_rows)
+        TRY(add_destinations(&r, eager_leaves_max(&r, routing->leaves.count)));
     for (uint32_t i = 0; routing->moves_rows && i < routing->leaves.count; i++) {
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_DELETE));
         TRY(bind_leaf(b, modify, &routing->leaves.data[i], MODIFY_INSERT));

@@ -292,13 +292,22 @@ static Status check_kind(Binder *b, const CallSite *site, const RoutineMatch *ma
  */
 static bool has_newer_function(const CallSite *site)
 {
-    uint32_t count;
+    uint32_t count, extras;
     const FuncInfo *const *all = func_overloads(site->name.name, &count);
-    bool found = false;
 
-    for (uint32_t i = 0; i < count && !site->name.schema.ptr && !site->arg_names; i++)
+    func_extras(site->name.name, &extras);
+    bool found = extras > 0;
+    for (uint32_t i = 0; i < count; i++)
         found |= all[i]->is_newer;
-    return found;
+    return found && !site->name.schema.ptr && !site->arg_names;
+}
+
+static bool has_extra_aggregate(const AstName *name)
+{
+    uint32_t count;
+    const AggInfo *const *all = agg_overloads_or_extras(name->name, &count);
+
+    return count > 0 && all[0]->is_extra && !name->schema.ptr;
 }
 
 /* As pg_lsn('0/0') is, although a built-in routine of that name accepts the argument. */
@@ -336,7 +345,7 @@ Status bind_routine_call(Binder *b, Level *level, const AstFuncCall *ast, Expr *
     bind_add_rivals(b, ast, &site);
     TRY(bind_choose_routine(b, &site, routines, &match));
     if (match ? match->routine->kind == ROUTINE_AGGREGATE && bind_is_user_aggregate(b, ast)
-              : is_grouping) {
+              : is_grouping || has_extra_aggregate(&ast->name)) {
         /* An aggregate or window function binds its arguments itself, under other rules. */
         TRY(bind_count_repeated(b, b->nodes_bound - before, site.location));
         return match ? bind_aggregate_call(b, level, ast, out) : OK;

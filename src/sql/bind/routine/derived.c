@@ -381,7 +381,7 @@ Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const A
                      .variadic = ast->variadic,
                      .location = ast->node.location};
     uint32_t count;
-    const AggInfo *const *built_in = agg_overloads(ast->name.name, &count);
+    const AggInfo *const *built_in = agg_overloads_or_extras(ast->name.name, &count);
     bool has_newer = false;
     RoutineMatch *match;
 
@@ -389,8 +389,8 @@ Status bind_user_aggregate(Binder *b, const AstFuncCall *ast, Expr *agg, const A
     if (!bind_is_user_aggregate(b, ast))
         return OK;
     for (uint32_t i = 0; i < count && !ast->name.schema.ptr; i++) {
-        has_newer |= built_in[i]->is_newer;
-        if (built_in[i]->args_count == agg->args_count &&
+        has_newer |= built_in[i]->is_newer || built_in[i]->is_extra;
+        if (built_in[i]->args_count == agg->args_count && !built_in[i]->is_extra &&
             bind_is_rival(b, built_in[i]->is_newer, built_in[i]->extension))
             array_push(b->scope, &site.built_in, bind_aggregate_rival(built_in[i]));
     }

@@ -134,6 +134,8 @@ Expr *bind_param_at(Binder *b, uint32_t at, SqlType type);
    while the record has that shape. */
 const Expr *bind_variable_shape(Binder *b, const Expr *param);
 Status bind_name(Binder *b, Level *level, const AstColumnRef *ref, Expr **out);
+/* Whether the reference begins with the name of a variable. */
+bool bind_names_variable(Binder *b, const AstColumnRef *ref);
 Status bind_variable_param(Binder *b, const AstParam *ast, Expr **out);
 /* variable.*; 42P01 if there is no such variable. */
 Status bind_variable_star(Binder *b, Level *level, const AstColumnRef *ref, TargetList *out);

@@ -285,6 +285,11 @@ Status bind_name(Binder *b, Level *level, const AstColumnRef *ref, Expr **out)
     return E_AMBIGUOUS_COLUMN;
 }
 
+bool bind_names_variable(Binder *b, const AstColumnRef *ref)
+{
+    return find(b, ref).used > 0;
+}
+
 Status bind_variable_param(Binder *b, const AstParam *ast, Expr **out)
 {
     Str name = str_from(scope_printf(b->scope, "$%d", ast->number));

@@ -3,6 +3,7 @@
 // Applies derived collations: puts keys in place of the values that are ordered, and picks ICU's
 // case mapping. See bind_collation.h.
 #include "catalog/types/row_type.h"
+#include "func/analytics/sketch.h"
 #include "func/ascii_twin.h"
 #include "sql/bind/row_shape.h"
 #include "sql/bind/types/bind_collation.h"
@@ -312,12 +313,25 @@ static Status distinct_by_keys(Binder *b, Expr *agg)
     return OK;
 }
 
+static Status sketch_by_keys(Binder *b, Expr *agg)
+{
+    Expr *key = bind_equality_key(b, agg->args[0]);
+
+    if (key != agg->args[0] && sketch_lists_values(agg->agg.info))
+        return bind_unsupported(b, agg->location,
+                                "this aggregate under a nondeterministic collation is");
+    agg->args[0] = key;
+    return OK;
+}
+
 Status bind_collate_aggregate(Binder *b, Expr *agg)
 {
     Status st = OK;
 
     if (agg->kind != EXPR_AGG)
         return OK;
+    if (agg_is_sketch(agg->agg.info))
+        TRY(sketch_by_keys(b, agg));
     if (agg->agg.distinct && !picks_by_order(agg))
         TRY(distinct_by_keys(b, agg));
     if (agg->agg.distinct && agg->agg.order_count == 0 && agg->agg.info->ordered)
@@ -330,6 +344,10 @@ Status bind_collate_aggregate(Binder *b, Expr *agg)
         *key = bind_collation_key(b, value);
         if (agg->agg.distinct && *key != value)
             add_argument(b, agg, *key);
+    }
+    if (agg_picks_by_key(agg->agg.info)) {
+        TRY(bind_check_collation(b, agg->args[1]));
+        agg->args[1] = bind_collation_key(b, agg->args[1]);
     }
     if (picks_by_order(agg)) {
         Expr **value = &agg->args[agg->args_count - 1];

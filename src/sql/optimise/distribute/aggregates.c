@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Aggregates on the shards. The data nodes compute ordinary aggregates, which ordinary aggregates
-// combine, so no aggregate's internal state crosses the network. Few groups are combined on the
+// combine; only sketches send their states. Few groups are combined on the
 // coordinator. Many are shuffled, or their rows are, and stay on the shards.
 #include "sql/optimise/distribute/distribute.h"
+
+#include "func/analytics/sketch.h"
 
 static const struct {
     KnownAgg known;
@@ -12,6 +14,7 @@ static const struct {
     {AGG_COUNT, "sum"},       {AGG_SUM, "sum"},           {AGG_MIN, "min"},
     {AGG_MAX, "max"},         {AGG_BOOL_AND, "bool_and"}, {AGG_BOOL_OR, "bool_or"},
     {AGG_BIT_AND, "bit_and"}, {AGG_BIT_OR, "bit_or"},     {AGG_BIT_XOR, "bit_xor"},
+    {AGG_COUNT_IF, "sum"},
 };
 
 typedef struct Split {
@@ -96,6 +99,51 @@ static Expr *combine_average(const Split *split, const Expr *call)
     return quotient->args[0] && quotient->args[1] ? quotient : NULL;
 }
 
+/* Each shard also sends the key of its chosen row, by which the same aggregate chooses again. */
+static Expr *combine_by_key(const Split *split, Expr *call)
+{
+    Optimiser *o = split->o;
+
+    if (call->agg.distinct)
+        return NULL;
+    Expr *key = expr_copy(o->scope, call), *total = expr_new(o->scope, EXPR_AGG, call->type, 2);
+    if (call->agg.info->known == AGG_ARG_EXTREME) {
+        Expr *conditions[] = {expr_new(o->scope, EXPR_IS_NULL, sql_type(OID_BOOL), 1),
+                              key->agg.filter};
+
+        conditions[0]->args[0] = key->args[0];
+        conditions[0]->test.negated = true;
+        key->agg.filter = expr_and(o->scope, conditions, key->agg.filter ? 2 : 1);
+    }
+    key->args[0] = expr_copy(o->scope, key->args[1]);
+    key->type = key->args[0]->type;
+    total->agg.info = call->agg.info;
+    total->args[0] = add_output(o, split->partial, call);
+    total->args[1] = add_output(o, split->partial, key);
+    return add_output(o, split->final, total);
+}
+
+static Expr *combine_sketches(const Split *split, const Expr *call)
+{
+    Optimiser *o = split->o;
+    Expr *state = expr_copy(o->scope, call), *total = expr_new(o->scope, EXPR_AGG, call->type, 1);
+
+    state->agg.info = sketch_stage(call->agg.info, SKETCH_SAVE);
+    state->type = sql_type(OID_BYTEA);
+    total->agg.info = sketch_stage(call->agg.info, SKETCH_MERGE);
+    total->args[0] = add_output(o, split->partial, state);
+    return add_output(o, split->final, total);
+}
+
+static Expr *combine_any(const Split *split, Expr *call)
+{
+    if (agg_is_sketch(call->agg.info))
+        return sketch_is_stage(call->agg.info) ? NULL : combine_sketches(split, call);
+    if (agg_picks_by_key(call->agg.info))
+        return combine_by_key(split, call);
+    return call->agg.info->known == AGG_AVG ? combine_average(split, call) : combine(split, call);
+}
+
 static Plan *stage_like(Scope *scope, const Plan *plan, Plan *child)
 {
     Plan *stage = plan_new(scope, PLAN_AGGREGATE, 2 * plan->columns_count);
@@ -138,8 +186,7 @@ static bool split_aggregate(Optimiser *o, Plan *plan, Split *out)
                    add_output(o, out->final, add_output(o, partial, whole->groups.data[i])));
     for (uint32_t i = 0; i < whole->aggs.count; i++) {
         Expr *call = whole->aggs.data[i];
-        Expr *value =
-            call->agg.info->known == AGG_AVG ? combine_average(out, call) : combine(out, call);
+        Expr *value = combine_any(out, call);
         if (!value)
             return false;
         array_push(o->scope, &result->project.exprs, cast_to(o->scope, value, call->type));

@@ -4,12 +4,17 @@
 // a fragment each, and stay on the coordinator. See distribute.h.
 #include "sql/optimise/distribute/distribute.h"
 
+#include "catalog/row_stamp.h"
+#include "catalog/statistics.h"
 #include "catalog/table_shards.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/plan/ctid.h"
 #include "sql/plan/nearest.h"
 
-#define TOP_ROWS_MAX 1e6
+#define TOP_ROWS_MAX      1e6
+#define LARGE_VALUE_BYTES 2048.0
+/* Sending so much takes about as long as starting a fragment. */
+#define FRAGMENT_BYTES    65536.0
 
 static void check_expr(void *arg, Expr **expr)
 {
@@ -152,11 +157,62 @@ static void lift_filters(Optimiser *o, Plan **slot)
     filters->count = kept;
 }
 
+typedef struct OperandSearch {
+    ColumnId id;
+    bool is_found;
+} OperandSearch;
+
+static bool find_operand(void *arg, Expr *expr)
+{
+    OperandSearch *search = arg;
+
+    for (uint32_t i = 0; i < expr->args_count; i++)
+        search->is_found |= expr_is_column(expr->args[i], search->id);
+    return !search->is_found;
+}
+
+static void find_operand_in(void *arg, Expr **expr)
+{
+    expr_walk(*expr, find_operand, arg);
+}
+
+/* Whether an expression of the plan computes something from the column. */
+static bool has_operand(Plan *plan, ColumnId id)
+{
+    OperandSearch search = {.id = id};
+
+    if (plan == NULL)
+        return false;
+    plan_each_expr(plan, find_operand_in, &search);
+    return search.is_found || has_operand(plan->children[0], id) ||
+           has_operand(plan->children[1], id);
+}
+
+/* Whether the statement computes on values of the scan, such as their lengths or slices, that take
+   longer to send than a fragment takes to start. */
+static bool computes_on_large_values(const Optimiser *o, const Plan *plan)
+{
+    const Table *table = plan->scan.table;
+
+    for (uint32_t i = 0; !plan->scan.with_key && i < plan->columns_count; i++) {
+        const ColumnStatistics *column = statistics_column(
+            table->statistics, table_stored_column(table, plan->scan.column_at[i])->id);
+
+        if (column && column->width >= LARGE_VALUE_BYTES &&
+            column->width * MAX(plan->scan.rows_read, 1) >= FRAGMENT_BYTES &&
+            has_operand(o->statement->plan, plan->columns[i].id))
+            return true;
+    }
+    return false;
+}
+
 static bool is_large_scan(const Optimiser *o, const Plan *plan)
 {
-    return plan->kind == PLAN_SCAN && relation_is_sharded(plan->scan.table->relation_id) &&
-           !(plan->scan.unique_match && plan->scan.bounds.in_count == 0) &&
-           plan->scan.rows_read >= o->env->planner.fragment_rows;
+    if (plan->kind != PLAN_SCAN || !relation_is_sharded(plan->scan.table->relation_id))
+        return false;
+    return (!(plan->scan.unique_match && plan->scan.bounds.in_count == 0) &&
+            plan->scan.rows_read >= o->env->planner.fragment_rows) ||
+           computes_on_large_values(o, plan);
 }
 
 // --- nodes with one input -----------------------------------------------------------------------
@@ -310,9 +366,15 @@ static bool reads_few_rows_by_row(const Plan *plan)
            left->scan.filters.count == 0;
 }
 
+/* The coordinator plans each round of such a sort anew, so its input must not be in a fragment. */
+static bool runs_in_rounds(const Plan *plan)
+{
+    return plan->kind == PLAN_SORT && nearest_limit_is_of_rounds(plan->sort.limit);
+}
+
 Spread distribute_plan(Optimiser *o, Plan **slot)
 {
-    if ((*slot)->kind == PLAN_EXCHANGE) {
+    if ((*slot)->kind == PLAN_EXCHANGE || runs_in_rounds(*slot)) {
         distribute_all_subqueries(o, *slot);
         return (Spread){0};
     }

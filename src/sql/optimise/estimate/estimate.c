@@ -9,6 +9,7 @@
 #include "sql/optimise/access.h"
 #include "sql/optimise/condition_order.h"
 #include "sql/optimise/one_time.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/partition.h"
 #include "sql/plan/sorted_input.h"
 #include "storage/parquet/set.h"
@@ -276,6 +277,8 @@ static double startup_cost(const Plan *plan)
     case PLAN_SETOP:
         return plan->setop.of_partitions ? startup_cost(plan->children[0]) : plan->cost;
     case PLAN_SORT:
+        if (nearest_limit_is_of_rounds(plan->sort.limit))
+            return 0;
         if (plan->sort.presorted)
             return startup_cost(sort_grouped_input(plan) ? sort_grouped_input(plan)
                                                          : plan->children[0]);
@@ -404,6 +407,11 @@ void estimate_node(Optimiser *o, Plan *plan)
         break;
     case PLAN_PROJECT: plan->cost += plan->rows_estimate * project_row_cost(plan); break;
     case PLAN_JOIN: estimate_join(o, plan); break;
+    case PLAN_ASOF_JOIN: /* it sorts the right rows, and searches them for each left one */
+        plan->cost += plan->children[1]->cost +
+                      (plan->rows_estimate + plan->children[1]->rows_estimate) * COST_SORT_ROW *
+                          log2(plan->children[1]->rows_estimate + 2);
+        break;
     case PLAN_AGGREGATE: estimate_aggregate(o, plan); break;
     case PLAN_DISTINCT: estimate_distinct(o, plan); break;
     case PLAN_SORT:

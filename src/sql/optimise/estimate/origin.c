@@ -198,6 +198,7 @@ static void note_scan(Optimiser *o, const Plan *plan)
     uint32_t count = plan->columns_count - plan->scan.with_key;
     const TableSize *size = table_size(o, table);
 
+    o->hides_statistics |= plan->scan.is_protected;
     for (uint32_t i = 0; i < count; i++) {
         ColumnOrigin *origin = scope_new(o->scope, ColumnOrigin);
         origin->scan = plan;

@@ -314,6 +314,7 @@ static Plan *with_conditions(Walk *walk, const Plan *node, ExprList conditions, 
     }
     copy->scan.filters = conditions;
     copy->scan.guard = NULL;
+    copy->scan.rivals = NULL;
     copy->scan.stops_early = false;
     if (copy->scan.method == SCAN_FULL) /* they only try to spare it some rows */
         copy->scan.branches = (ScanBranches){0};

@@ -229,11 +229,11 @@ static void keep_versions(const Optimiser *o, const Recheck *recheck)
     }
 }
 
-/* A recheck locks the rows of a shard one by one, so there it is planned only where it must be. */
 static void plan_modify(Walk *walk, Plan *plan)
 {
     ModifyPlan *modify = &plan->modify;
     Effects effects = {0};
+    bool is_optional = false;
 
     if (modify->kind == MODIFY_INSERT || modify->table->object.kind != OBJECT_TABLE)
         return;
@@ -244,14 +244,16 @@ static void plan_modify(Walk *walk, Plan *plan)
         return;
     if (reaches_shards(walk->o, TABLE_ROW_EXCLUSIVE)) {
         note_effects_below(plan, &effects);
-        if (!effects.is_volatile && !node_is_volatile(plan) && !modify_has_before_row(modify) &&
-            !has_given_ctids)
-            return;
+        is_optional = !effects.is_volatile && !node_is_volatile(plan) &&
+                      !modify_has_before_row(modify) && !has_given_ctids;
     }
     uint32_t key_at = modify_old_row_at(modify) + modify->table->columns_count;
-    modify->recheck =
+    Recheck *recheck =
         recheck_plan(walk->o, plan, &modify->table, &plan->children[0]->columns[key_at].id, 1);
-    keep_versions(walk->o, modify->recheck);
+    if (recheck)
+        recheck->is_optional = is_optional;
+    modify->recheck = recheck;
+    keep_versions(walk->o, recheck);
 }
 
 /* The columns that the recheck adds go no further than the lock. */

@@ -180,6 +180,8 @@ static double groups_ahead(const WindowPlan *window, uint32_t at)
     if (call->kind == EXPR_AGG)
         return frame->end_offset && frame->mode != AST_FRAME_RANGE ? reach_of(frame->end_offset, 1)
                                                                    : INFINITY;
+    if (call->ignores_nulls)
+        return INFINITY;
     switch (call->window->kind) {
     case WINDOW_ROW_NUMBER:
     case WINDOW_RANK:

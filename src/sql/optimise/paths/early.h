@@ -23,6 +23,7 @@ typedef struct Goal {
     bool is_hopeful;       /* for an attempt: only plans that stream, whatever they may cost */
     bool may_merge;        /* the arms of a union */
     bool may_group;        /* in order, which is far slower than hashing if all are read */
+    bool is_joined;        /* other relations are looked up for each row */
     bool is_merged;        /* of a union right below another whose arms are merged */
     double rows;
     double share; /* of the plan's rows, ties apart */
@@ -100,6 +101,7 @@ Plan *early_add_head(Optimiser *o, Plan *sort, double rows, double *cost);
    becomes a head, since the cursor may be read to its end. Otherwise it is returned as it is. */
 Plan *early_bound_lookups(Optimiser *o, Plan *sort, Plan *stream, double rows);
 uint32_t early_count_scans(const Plan *plan);
+bool early_reads_shards(const Plan *plan);
 /* A node with the columns of `rest`. REQUIRES: setop_chooses(op). */
 Plan *early_try_before(Optimiser *o, SetOp op, Plan *first, Plan *rest);
 

@@ -117,6 +117,14 @@ static double least_work(const Inventory *all, const Goal *goal)
     return goal->rows * all->relations * WORK_OF_ROW + all->scans * WORK_OF_SCAN;
 }
 
+/* An extreme or else any row of its group (early_extreme.c), which is no larger than their union.
+ */
+static bool looks_for_any_row(const Plan *plan)
+{
+    return plan->setop.op == SETOP_ENOUGH && plan->children[1]->kind == PLAN_LIMIT &&
+           !early_reads_shards(plan);
+}
+
 bool early_can_repeat(const Plan *plan)
 {
     if (plan == NULL)
@@ -133,7 +141,7 @@ bool early_can_repeat(const Plan *plan)
     case PLAN_SORT:
     case PLAN_LIMIT: break;
     case PLAN_SETOP: /* alternatives within alternatives would double at each level */
-        if (setop_chooses(plan->setop.op))
+        if (setop_chooses(plan->setop.op) && !looks_for_any_row(plan))
             return false;
         break;
     default: return false;

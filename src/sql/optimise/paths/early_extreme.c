@@ -161,6 +161,19 @@ static Plan *append_rows(Optimiser *o, Plan *before, Plan *rows)
     return all;
 }
 
+/* Adds a row of the input, since a group may have only NULLs. If the extreme is known to exist by
+   then, that row is not read. */
+static Plan *with_any_row(Optimiser *o, Plan *extremes, const Plan *input)
+{
+    Plan *any = early_first_row(o, plan_clone(o, input, NULL));
+
+    origins_note(o, any);
+    early_limit(o, any);
+    if (extremes->kind == PLAN_LIMIT && !early_reads_shards(input))
+        return early_try_before(o, SETOP_ENOUGH, extremes, any);
+    return append_rows(o, extremes, any);
+}
+
 /* A few rows, in the columns of the aggregate's input, that give it the same result. NULL: there is
    no such plan. */
 static Plan *reduced_input(Optimiser *o, const Plan *aggregate, bool is_hopeful)
@@ -178,12 +191,8 @@ static Plan *reduced_input(Optimiser *o, const Plan *aggregate, bool is_hopeful)
             return NULL;
         all = append_rows(o, all, rows);
     }
-    if (e.skips_nulls && aggregate->aggregate.groups.count) { /* the group may have only NULLs */
-        Plan *any = early_first_row(o, plan_clone(o, input, NULL));
-        origins_note(o, any);
-        early_limit(o, any);
-        all = append_rows(o, all, any);
-    }
+    if (e.skips_nulls && aggregate->aggregate.groups.count)
+        all = with_any_row(o, all, input);
     if (all == NULL)
         return NULL;
     Plan *project = plan_over(o->scope, PLAN_PROJECT, all);

@@ -65,11 +65,11 @@ static bool suits_copy(Plan *plan, bool is_joined)
            suits_copy(plan->children[1], is_joined);
 }
 
-static bool reads_shards(const Plan *plan)
+bool early_reads_shards(const Plan *plan)
 {
     if (plan && plan->kind == PLAN_SCAN)
         return relation_is_sharded(plan->scan.table->relation_id);
-    return plan && (reads_shards(plan->children[0]) || reads_shards(plan->children[1]));
+    return plan && (early_reads_shards(plan->children[0]) || early_reads_shards(plan->children[1]));
 }
 
 uint32_t early_count_scans(const Plan *plan)
@@ -188,7 +188,7 @@ static Plan *add_to_filter(Optimiser *o, Plan *filter, const Goal *goal)
         /* Tests have few rows, and their trials should fail too. */
         factor = is_forced ? NEXT_FACTOR_MIN : MIN(budget / trial->cost, NEXT_FACTOR_MAX);
     }
-    if (count > 0 && reads_shards(filter))
+    if (count > 0 && early_reads_shards(filter))
         all = first_rows_of(o, filter, goal);
     while (count > 0)
         all = early_try_before(o, SETOP_ENOUGH, trials[--count], all);
@@ -334,9 +334,9 @@ static bool looks_up_shards(const Plan *plan)
     if (plan == NULL)
         return false;
     if (plan->kind == PLAN_SCAN)
-        return reads_shards(plan) && plan->scan.method == SCAN_INDEX;
+        return early_reads_shards(plan) && plan->scan.method == SCAN_INDEX;
     if (plan->kind == PLAN_JOIN && (plan->join.method == JOIN_INDEX || plan->join.dependent) &&
-        reads_shards(plan->children[1]))
+        early_reads_shards(plan->children[1]))
         return true;
     return looks_up_shards(plan->children[0]) || looks_up_shards(plan->children[1]);
 }

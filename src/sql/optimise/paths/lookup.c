@@ -20,6 +20,21 @@
 #define DOUBTED_RUNS    16.0
 #define LARGE_READ_COST 1000.0
 
+/* A hash join whose keys have no more rows looks these up too (exec/index/join_keys.h). */
+#define LISTED_ROWS 4096.0
+
+#define LOOKUPS_KEPT_MAX 8 /* for each relation */
+
+/* Whether an index serves these conditions of a join, and the cost of one search. */
+typedef struct Lookup {
+    struct Lookup *next;
+    const Plan *scan;
+    ExprList conditions;
+    bool is_possible;
+    double cost, rows;
+    double doubt; /* see lookup_doubt */
+} Lookup;
+
 typedef struct Probe {
     struct Probe *next;
     ExprList conditions;
@@ -196,21 +211,72 @@ static Plan *find_probe(Optimiser *o, BlockRel *rel, const ExprList *conditions)
     return probe->plan;
 }
 
+/* Under a policy, the looked-up value may be common among the rows of other tenants. An index join
+   would read all its entries, whereas a hash join turns to the tenant's rows. Returns the factor by
+   which the search may be dearer, or 1 unless a hash join is as good for other values. */
+static double lookup_doubt(Optimiser *o, const Plan *scan, const AccessPath *path)
+{
+    const Table *table = scan->scan.table;
+    bool has_equality = false;
+
+    if (!scan->scan.is_protected || path->method != SCAN_INDEX || path->unique ||
+        path->bounds.equal_count != 1 || path->index->predicate_sql.len ||
+        relation_is_sharded(table->relation_id))
+        return 1;
+    for (uint32_t i = 0; i < scan->scan.filters.count; i++)
+        has_equality |= predicate_compare(scan->scan.filters.data[i]) == COMPARE_EQ;
+    const KeyColumn *column = key_part_column(table, path->index, 0);
+    Oid type = column->type.oid;
+    bool is_listed =
+        (type == OID_INT4 || type == OID_INT8 || type == OID_TEXT || type == OID_UUID) &&
+        path->bounds.equal[0]->type.oid == type && !key_column_collation(column);
+
+    return has_equality && is_listed ? access_hidden_skew(o, scan, path) : 1;
+}
+
+/* Many sets of relations join a table by the same conditions. */
+static Lookup find_lookup(Optimiser *o, BlockRel *rel, const ExprList *conditions)
+{
+    uint32_t count = 0;
+    AccessPath path;
+
+    if (rel->plan->kind != PLAN_SCAN || rel->plan->scan.method != SCAN_METHOD_NONE)
+        return (Lookup){0};
+    for (const Lookup *known = rel->lookups; known; known = known->next, count++) {
+        if (known->scan == rel->plan && are_same(&known->conditions, conditions))
+            return *known;
+    }
+    Lookup found = {.next = rel->lookups, .scan = rel->plan, .conditions = *conditions};
+    found.is_possible = find_path(o, rel->plan, conditions, &path);
+    if (found.is_possible) {
+        found.cost = path.cost;
+        found.rows = path.rows;
+        found.doubt = lookup_doubt(o, rel->plan, &path);
+    }
+    if (count < LOOKUPS_KEPT_MAX) {
+        rel->lookups = scope_new(o->scope, Lookup);
+        *rel->lookups = found;
+    }
+    return found;
+}
+
 void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *best)
 {
     Optimiser *o = g->b->o;
     BlockRel *rel = single_rel(g, right);
     JoinNode node = {.left = left, .right = right, .method = JOIN_INDEX};
-    AccessPath path;
 
     if (rel == NULL || rel->op == JOIN_ANTI_NULL ||
         (rel->op == JOIN_MARK && !idset_has(&o->two_valued, rel->mark)) ||
         left->cost + left->rows * COST_LOOKUP >= best->cost)
         return;
     ExprList conditions = join_conditions(g, left->set, right->set);
-    if (find_path(o, rel->plan, &conditions, &path)) {
+    Lookup lookup = find_lookup(o, rel, &conditions);
+    if (lookup.is_possible) {
         double share = needs_one_match(rel->op) ? MIN(SEMI_ROWS / MAX(rel->matches, 1), 1) : 1;
-        node.cost = left->cost + left->rows * (MAX(path.cost * share, COST_LOOKUP) +
+        if (best->left && best->method == JOIN_HASH && left->rows * lookup.rows <= LISTED_ROWS)
+            share *= lookup.doubt;
+        node.cost = left->cost + left->rows * (MAX(lookup.cost * share, COST_LOOKUP) +
                                                lookup_jump_cost(o, rel->plan));
         graph_offer(best, node);
         return;

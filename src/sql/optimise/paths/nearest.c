@@ -10,6 +10,7 @@
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/paths.h"
 #include "sql/plan/nearest.h"
+#include "types/contrib/cube.h"
 
 #define IVFFLAT_LISTS_DEFAULT 100
 #define COST_SEARCH           300.0
@@ -21,6 +22,8 @@
 #define CANDIDATES_PER_ROW    4.0
 /* A sweep's reads of the index cost about as much as fetching so many rows. */
 #define SWEEP_ROWS            20.0
+/* A sweep and its scan both fetch a row, and later rounds fetch it again. */
+#define FETCHES_PER_ROW       3.0
 
 typedef struct Wanted {
     Expr *key; /* over the columns of the plan at hand */
@@ -30,6 +33,7 @@ typedef struct Wanted {
     bool has_ties;     /* further sort keys follow */
     bool is_cut;       /* a sort by this key alone will choose among the rows */
     bool is_exact;     /* no vector index will do */
+    bool is_chosen;    /* the costs were compared before */
 } Wanted;
 
 static bool holds_cells(const Index *index, uint32_t column)
@@ -78,6 +82,14 @@ static void pass_saving(Plan *plan, double saved)
 
 // --- scans --------------------------------------------------------------------------------------
 
+/* A value of the type earth is a cube as it is. */
+static const Expr *as_indexed(const Expr *value)
+{
+    bool is_earth = value->kind == EXPR_CAST && value->args[0]->type.oid == OID_EARTH;
+
+    return is_earth && value->type.oid == OID_CUBE ? value->args[0] : value;
+}
+
 /* The other side of the index's distance, if that is the key; else NULL. It goes by the operator's
    function, since the binder reuses an equal call from the select list as the sort key. */
 static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, uint32_t column,
@@ -87,7 +99,7 @@ static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, u
     const char *name = holds_cells(index, column)
                            ? "<->"
                            : str_to_c(o->scope, str_trim(str_from(opclass->terms->operators)));
-    Oid other = holds_cells(index, column) ? OID_POINT : opclass->type;
+    Oid other = holds_cells(index, column) ? cell_target_type(opclass->type) : opclass->type;
 
     if (key->kind != EXPR_FUNC ||
         (key->func.info != operator_exact(name, opclass->type, other)->func &&
@@ -97,7 +109,7 @@ static Expr *match_operand(Optimiser *o, const Plan *scan, const Index *index, u
     IdSet own = idset_of_plan(o->scope, scan);
     for (int side = 0; indexed && side < 2; side++) {
         Expr *operand = key->args[!side];
-        if (index_exprs_match(key->args[side], indexed) &&
+        if (index_exprs_match(as_indexed(key->args[side]), indexed) &&
             (other != OID_POINT || operand->type.oid == OID_POINT) &&
             !expr_uses(o, operand, &own) && !expr_is_volatile(operand))
             return operand;
@@ -158,16 +170,20 @@ static bool use_vector_index(Optimiser *o, Plan *plan, const Index *index, Wante
     return true;
 }
 
+static double fetch_cost(Optimiser *o, const Plan *scan)
+{
+    double each = access_lookup_cost(o, scan);
+
+    return relation_is_sharded(scan->scan.table->relation_id) ? each + 2 * COST_REMOTE_ROW : each;
+}
+
 /* A sweep fetches the rows in the circle around the wanted ones. */
 static double sweep_cost(Optimiser *o, const Plan *plan, Wanted wanted)
 {
     const Table *table = plan->scan.table;
     double circle = table_size(o, table)->rows * wanted.rows / MAX(plan->rows_estimate, 1);
-    double each = access_lookup_cost(o, plan);
 
-    if (relation_is_sharded(table->relation_id))
-        each += 2 * COST_REMOTE_ROW;
-    return (circle + SWEEP_ROWS) * each;
+    return (circle + SWEEP_ROWS) * fetch_cost(o, plan);
 }
 
 static bool sweep_pays(Optimiser *o, const Plan *plan, Wanted wanted)
@@ -179,7 +195,8 @@ static bool use_cell_index(Optimiser *o, Plan *plan, const Index *index, Wanted 
 {
     /* A cut drops some of the ties that further sort keys choose from. */
     if (plan->scan.method != SCAN_FULL || (wanted.is_cut && wanted.has_ties) ||
-        !index_is_readable(index) || !(paths_are_forced(o) || sweep_pays(o, plan, wanted)))
+        !index_is_readable(index) ||
+        !(wanted.is_chosen || paths_are_forced(o) || sweep_pays(o, plan, wanted)))
         return false;
     for (uint32_t i = 0; i < index->columns_count; i++) {
         NearestPlan *search = holds_cells(index, i) ? add_search(o, plan, index, i, wanted) : NULL;
@@ -289,41 +306,74 @@ static void choose_for_sort(Optimiser *o, Plan *sort)
     }
 }
 
-static bool reads_shards(const Plan *plan)
-{
-    if (plan == NULL)
-        return false;
-    if (plan->kind == PLAN_SCAN)
-        return relation_is_sharded(plan->scan.table->relation_id);
-    return reads_shards(plan->children[0]) || reads_shards(plan->children[1]);
-}
-
 /* Row locks may drop rows, and WITH TIES adds some, so the sort below them has no limit. */
 static void choose_for_limit(Optimiser *o, Plan *limit)
 {
     Plan *sort = limit->children[0];
+    bool locks = false;
     double saved = 0;
 
-    while (sort->kind == PLAN_PROJECT || sort->kind == PLAN_LOCK_ROWS)
-        sort = sort->children[0];
+    for (; sort->kind == PLAN_PROJECT || sort->kind == PLAN_LOCK_ROWS; sort = sort->children[0])
+        locks |= sort->kind == PLAN_LOCK_ROWS;
     if (sort->kind != PLAN_SORT || sort->sort.limit || sort->sort.offset ||
         !sort->sort.keys_count || sort->sort.presorted || sort->sort.has_sorted_arms ||
-        sort->sort.keys[0].descending || sort->sort.keys[0].nulls_first || reads_shards(sort) ||
-        plan_is_volatile(sort))
+        sort->sort.keys[0].descending || sort->sort.keys[0].nulls_first || plan_is_volatile(sort))
         return;
+    /* A sweep keeps all ties, so without locks one is enough. */
+    Expr *count = locks ? NULL : early_rows_needed(o, limit->limit.limit, limit->limit.offset);
     Wanted wanted = {.key = sort->sort.keys[0].expr,
-                     .count = nearest_rounds_limit(o->scope),
+                     .count = count ? count : nearest_rounds_limit(o->scope),
                      .rows = wanted_rows(limit->limit.limit, limit->limit.offset),
                      .has_ties = sort->sort.keys_count > 1,
                      .is_exact = true};
     if (wanted.rows == 0 || !search_below(o, sort->children[0], wanted, &saved))
         return;
-    sort->sort.limit = wanted.count;
+    sort->sort.limit = count ? NULL : wanted.count;
     double cost = sort->children[0]->cost + sort->children[0]->rows_estimate * COST_TOP_ROW;
     for (Plan *above = limit; above != sort->children[0]; above = above->children[0]) {
         above->cost = cost;
         above->rows_estimate = MIN(above->rows_estimate, sort->children[0]->rows_estimate);
     }
+}
+
+static Wanted wanted_in_rounds(Optimiser *o, const SortKey *key)
+{
+    return (Wanted){.key = key->expr,
+                    .count = nearest_rounds_limit(o->scope),
+                    .rows = SWEEP_ROWS,
+                    .is_exact = true,
+                    .is_chosen = true};
+}
+
+Stream nearest_stream(Optimiser *o, const Plan *scan, const Goal *goal)
+{
+    const SortKey *key = goal->keys;
+    double saved = 0;
+
+    if (goal->keys_count == 0 || (goal->needs_all_keys && goal->keys_count > 1) ||
+        key->descending || key->nulls_first || !has_distance_index(scan))
+        return (Stream){0};
+    Plan trial = *scan;
+    trial.scan.method = SCAN_FULL;
+    if (!search_below(o, &trial, wanted_in_rounds(o, key), &saved))
+        return (Stream){0};
+    Plan *sort = plan_over(o->scope, PLAN_SORT, plan_copy(o, scan));
+    double rows = MAX(table_size(o, scan->scan.table)->rows, 1);
+    sort->sort.keys = scope_new(o->scope, SortKey);
+    sort->sort.keys->expr = expr_copy(o->scope, key->expr);
+    sort->sort.keys_count = 1;
+    sort->sort.limit = nearest_rounds_limit(o->scope);
+    sort->cost = rows * FETCHES_PER_ROW * fetch_cost(o, scan);
+    return (Stream){sort, 1, MIN(goal->share + SWEEP_ROWS / rows, 1)};
+}
+
+/* If the scan has found a better path for its filters, an ordinary sort gives the same rows. */
+static void complete_stream(Optimiser *o, Plan *sort)
+{
+    double saved = 0;
+
+    if (!search_below(o, sort->children[0], wanted_in_rounds(o, sort->sort.keys), &saved))
+        sort->sort.limit = NULL;
 }
 
 /* Returns the cost saved. */
@@ -337,8 +387,9 @@ static double choose_each(Optimiser *o, Plan *plan)
         plan->cost = plan->children[0]->cost + plan->rows_estimate * COST_OUTPUT_ROW;
     else if (saved > 0)
         pass_saving(plan, saved);
-    if (plan->kind == PLAN_SORT && plan->sort.limit && plan->sort.keys_count &&
-        !nearest_limit_is_of_rounds(plan->sort.limit))
+    if (plan->kind == PLAN_SORT && nearest_limit_is_of_rounds(plan->sort.limit))
+        complete_stream(o, plan);
+    else if (plan->kind == PLAN_SORT && plan->sort.limit && plan->sort.keys_count)
         choose_for_sort(o, plan);
     if (plan->kind == PLAN_LIMIT && !plan->limit.drops_repeats)
         choose_for_limit(o, plan);

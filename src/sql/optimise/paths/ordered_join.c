@@ -121,7 +121,7 @@ Stream ordered_join(Optimiser *o, const Plan *plan, const Goal *goal)
     for (RelMask rest = all & ~g->operators; rest; rest &= rest - 1) {
         uint32_t rel = (uint32_t)__builtin_ctzll(rest);
         Goal own = goal_of_rel(g->b, goal, rel);
-        own.may_merge = true;
+        own.may_merge = own.is_joined = true;
         own.share += share_before_bound(g->b, &own, rel);
         own.share = MIN(MAX(own.share, 1 / MAX(g->b->rels[rel].rows, 1)), 1);
         Stream stream = order_stream(o, g->b->rels[rel].plan, &own);

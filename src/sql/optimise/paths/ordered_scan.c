@@ -5,6 +5,7 @@
 #include "catalog/table_shards.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/early.h"
+#include "sql/optimise/paths/nearest.h"
 #include "sql/optimise/paths/paths.h"
 #include "sql/plan/collation_key.h"
 #include "sql/plan/shard_filter.h"
@@ -126,6 +127,7 @@ static Stream stream_by_key(const AccessSearch *s, KeyInfo *key, const KeyOrder 
     access_apply(o, stream.plan, s->conjuncts, &path);
     scan->descending = order->backward;
     scan->is_ordered = true;
+    access_add_rivals(o, stream.plan, s->conjuncts, &path);
     scan->stops_early = stream.share < 1 && path.rows * stream.share < EARLY_ROWS_MAX;
     return stream;
 }
@@ -165,5 +167,5 @@ Stream ordered_scan(Optimiser *o, const Plan *scan, const Goal *goal)
         if (order_stream_cost(&stream) < order_stream_cost(&best))
             best = stream;
     }
-    return best;
+    return !best.plan && goal->is_joined ? nearest_stream(o, scan, goal) : best;
 }

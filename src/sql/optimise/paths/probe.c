@@ -87,6 +87,14 @@ double probe_cost(const Plan *plan)
     return COST_NESTED_RUN + plan->cost + remote_reads(plan) * COST_ROUND_TRIP;
 }
 
+double probe_cost_of_many(const Plan *plan, double runs, double table_rows)
+{
+    /* The probes before a copy cost as much as the copy itself. */
+    double copying = 2 * table_rows * COST_REMOTE_ROW / MAX(runs, 1);
+
+    return COST_NESTED_RUN + plan->cost + remote_reads(plan) * MIN(copying, COST_ROUND_TRIP);
+}
+
 /* A LATERAL item passes on the rows of each run by themselves, unless it is a function. */
 static bool gives_batches(const Plan *plan)
 {

@@ -15,6 +15,9 @@ Plan *probe_plan(Optimiser *o, const Plan *logical, const ExprList *conditions);
 double probe_planning_cost(const Plan *logical);
 /* Of one run of such a plan. */
 double probe_cost(const Plan *plan);
+/* The same if there are so many runs, over tables of up to `table_rows`. It is less if the
+   coordinator would soon copy the shards (shard/coord/piece_copies.h). */
+double probe_cost_of_many(const Plan *plan, double runs, double table_rows);
 /* The same for a row of `left`. It is less if the reads of sharded tables share round trips. */
 double probe_cost_in_join(const JoinGraph *g, const JoinNode *left, const Plan *plan);
 

@@ -150,10 +150,17 @@ static bool probing_is_cheaper(const Pull *p, Plan *child, Plan *aggregate)
     for (uint32_t i = 0; i < pull.conds.count; i++)
         has_equality |=
             condition_separates(o, pull.conds.data[i], &own, &(Expr *){0}, &(Expr *){0});
-    if (probe_cost(probe) >= rows * COST_NESTED_PAIR || !has_equality)
-        return probe_cost(probe) < rows * COST_NESTED_PAIR;
+    double pairs_cost = rows * COST_NESTED_PAIR; /* for each outer row */
+    bool is_cheap = probe_cost(probe) < pairs_cost;
+
+    if (!has_equality && is_cheap)
+        return true;
+    if (has_equality ? !is_cheap : probe_cost_of_many(probe, INFINITY, rows) >= pairs_cost)
+        return false;
     const Plan *outer = trial(o, child);
     double runs = fmin(outer ? outer->rows_estimate : rows, o->page_rows ? o->page_rows : INFINITY);
+    if (!has_equality)
+        return probe_cost_of_many(probe, runs, rows) < pairs_cost;
     return runs * probe_cost(probe) < (rows + runs) * (COST_PROBE_ROW + COST_GROUP_ROW);
 }
 
