@@ -176,7 +176,7 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance batching constraints crash damage delegation early exchange health inverted leases load partitions placed prepared repair standby suite tables triggers visit)
+  foreach(test backup balance batching commit_costs constraints copies crash damage delegation diffs early exchange health inverted leases load loops partitions placed prepared promises repair same_sql snapshots standby suite tables triggers visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)
@@ -471,7 +471,7 @@ list(TRANSFORM configs PREPEND "isolation/config/" OUTPUT_VARIABLE isolation_con
 set_property(TEST ${sql_configs} ${isolation_configs} sql/wire/simple sql/restart cluster/suite shard/suite backup/suite bucket/suite
   APPEND PROPERTY LABELS optimized)
 # These start hundreds of nodes. Under the sanitizers, cluster/operations and shard/crash repair and move shards too.
-set_property(TEST shard/balance shard/placed shard/repair bucket/cluster APPEND PROPERTY LABELS optimized)
+set_property(TEST shard/balance shard/diffs shard/placed shard/repair bucket/cluster APPEND PROPERTY LABELS optimized)
 if(CMAKE_BUILD_TYPE STREQUAL "Optimized")
   set_property(TEST ${sql_configs} sql/wire/simple shard/suite APPEND PROPERTY ENVIRONMENT ALL_FILES=1)
   set_tests_properties(sql/restart PROPERTIES ENVIRONMENT QUARTER=13)

@@ -73,6 +73,20 @@ static Status check_database(Ctx *ctx, const char *dir, const Settings *settings
     return st;
 }
 
+/* A state file that cannot be read is left to check_raft_files. */
+static bool awaits_first_snapshot(const char *dir)
+{
+    Scope *scope = scope_open(NULL, "raft state");
+    NodeState *state = scope_new(scope, NodeState);
+    Ctx ctx = {0};
+    bool awaits =
+        state_file_read(&ctx, scope, files_os(), dir, state) == OK && state->base.index == 0;
+
+    ctx_free(&ctx);
+    scope_close(scope);
+    return awaits;
+}
+
 /* The node's replicas of the sets. */
 static int check_sets(const char *home, const Settings *settings)
 {
@@ -85,7 +99,9 @@ static int check_sets(const char *home, const Settings *settings)
         CheckCounts counts = {0};
         bool exists = false;
         if (node_is_cluster_member(&ctx, dir, &exists) == OK && exists &&
-            check_database(&ctx, dir, settings, &counts) != OK)
+            awaits_first_snapshot(dir))
+            printf("set %u: this replica has not received its data yet\n", id);
+        else if (exists && check_database(&ctx, dir, settings, &counts) != OK)
             code |= cli_fail(&ctx);
         else if (exists)
             printf("set %u: logical checksum %016llx, %llu shards with %llu rows: %llu problems\n",

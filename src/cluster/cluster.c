@@ -336,6 +336,16 @@ Status cluster_close(Ctx *ctx, Cluster *cluster)
 
 // --- for the host -------------------------------------------------------------------------------
 
+int64_t cluster_lease_left_ns(const Cluster *cluster)
+{
+    return lease_left_ns(&cluster->lease, clock_boot_ns(), clock_wall_us());
+}
+
+NodeId cluster_own_id(const Cluster *cluster)
+{
+    return atomic_load(&cluster->id);
+}
+
 ClusterView cluster_view(const Cluster *cluster)
 {
     ClusterView view = {.self = atomic_load(&cluster->id), .leader = atomic_load(&cluster->leader)};
@@ -394,8 +404,10 @@ BucketCommons *cluster_store(const Cluster *cluster)
 
 void cluster_members(Cluster *cluster, MemberTable *out, Health health[MEMBERS_MAX])
 {
+    const MemberTable *table = &cluster->shared.members;
+
     mutex_lock(&cluster->shared.mutex);
-    *out = cluster->shared.members;
+    memcpy(out, table, offsetof(MemberTable, members) + table->count * sizeof(Member));
     memcpy(health, cluster->shared.health, sizeof cluster->shared.health);
     mutex_unlock(&cluster->shared.mutex);
 }

@@ -39,7 +39,7 @@ typedef struct ClusterHost {
     /* Another node relays its clients' sessions; the socket passes to the host. */
     void (*accept_session)(void *arg, LinkSocket socket, NodeId from);
     /* The same for a Channel. */
-    void (*accept_calls)(void *arg, LinkSocket socket, NodeId from);
+    void (*accept_calls)(void *arg, LinkSocket socket, NodeId from, bool is_for_loop);
     /* Why the node must not be removed now; NULL: it may. */
     const char *(*vetoes_removal)(void *arg, NodeId id);
     /* Why a node of that region must not join yet, in `scope`; NULL: it may. NULL for a set. */
@@ -107,6 +107,10 @@ typedef struct ClusterView {
 } ClusterView;
 
 ClusterView cluster_view(const Cluster *cluster);
+/* The view's `self`, without reading the clocks for its lease. */
+NodeId cluster_own_id(const Cluster *cluster);
+/* No other node is elected during this many nanoseconds, unless this one hands over (CLUSTER-2). */
+int64_t cluster_lease_left_ns(const Cluster *cluster);
 bool cluster_is_live(Cluster *cluster, NodeId id);
 /* The data directory, as an absolute path. */
 const char *cluster_directory(const Cluster *cluster);

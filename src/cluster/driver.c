@@ -25,6 +25,9 @@
 /* Each tick renews the lease. With a long election timeout, ticks alone would leave gaps. */
 #define LEASE_RENEWAL_NS (LEASE_NS / 3)
 
+/* Between the heartbeats to a learner that has applied everything. */
+#define LEARNER_HEARTBEAT_TICKS 3u
+
 /* The context of a read-index round, which comes back with its answer. */
 typedef struct Round {
     uint64_t run;
@@ -86,12 +89,28 @@ static StrBuf *output_for(Cluster *cluster, const RaftMessage *message)
     return peers_output(cluster, to, message->kind == RAFT_APPEND ? LINK_APPEND : LINK_CONTROL);
 }
 
+/* No quorum or lease counts on a learner, and most members of a large home group are learners. */
+static bool skips_heartbeat(Cluster *cluster, NodeId to)
+{
+    const Member *member = cluster->home ? NULL : members_find(&cluster->shared.members, to);
+    Peer *peer = peers_find(cluster, to);
+
+    if (!member || member->is_voter || !peer)
+        return false;
+    if (cluster->ticks < peer->heartbeat_tick &&
+        peer->status.applied_index >= raftlog_last_index(cluster->log))
+        return true;
+    peer->heartbeat_tick = cluster->ticks + LEARNER_HEARTBEAT_TICKS;
+    return false;
+}
+
 static void send_message(void *arg, const RaftMessage *message)
 {
     Cluster *cluster = arg;
     StrBuf *out = output_for(cluster, message);
 
-    if (!out || has_failed(cluster))
+    if (!out || has_failed(cluster) ||
+        (message->kind == RAFT_HEARTBEAT && skips_heartbeat(cluster, (NodeId)message->to)))
         return;
     size_t start = peers_begin_frame(cluster, out, FRAME_RAFT);
     message_encode(out, message);

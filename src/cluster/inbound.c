@@ -169,8 +169,9 @@ static void greet(Inbound *inbound, ByteReader *payload)
     if (is_welcome && hello.purpose != LINK_INTRODUCE && link_detach(link, &socket)) {
         if (hello.purpose == LINK_SESSION)
             cluster->host.accept_session(cluster->host.arg, socket, hello.from);
-        else if (hello.purpose == LINK_CALLS)
-            cluster->host.accept_calls(cluster->host.arg, socket, hello.from);
+        else if (hello.purpose == LINK_CALLS || hello.purpose == LINK_LOOP_CALLS)
+            cluster->host.accept_calls(cluster->host.arg, socket, hello.from,
+                                       hello.purpose == LINK_LOOP_CALLS);
         else
             snapshot_serve(cluster, socket, hello.from);
     }

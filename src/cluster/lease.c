@@ -32,6 +32,14 @@ bool lease_is_held(const Lease *lease, int64_t now_ns, int64_t now_wall_us)
            now_wall_us < atomic_load(&lease->until_wall_us);
 }
 
+int64_t lease_left_ns(const Lease *lease, int64_t now_ns, int64_t now_wall_us)
+{
+    int64_t left_ns = atomic_load(&lease->until_ns) - now_ns;
+    int64_t wall_left_us = atomic_load(&lease->until_wall_us) - now_wall_us;
+
+    return left_ns > 0 && wall_left_us > 0 ? MIN(left_ns, wall_left_us * 1000) : 0;
+}
+
 void lease_revoke(Lease *lease, bool released)
 {
     atomic_store(&lease->until_ns, 0);

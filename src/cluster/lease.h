@@ -7,7 +7,7 @@
 // A leader releases the promises for a planned transfer by moving to an odd epoch. Times are
 // clock_boot_ns. That clock can stand still while a virtual machine is frozen, and only the wall
 // clock is corrected afterwards, so a lease ends when either says so. A promise never ends early.
-// A pure state machine for one thread; others call only lease_is_held.
+// A pure state machine for one thread; others call only lease_is_held and lease_left_ns.
 #ifndef DBASPOT_CLUSTER_LEASE_H
 #define DBASPOT_CLUSTER_LEASE_H
 
@@ -31,6 +31,8 @@ void lease_init(Lease *lease, int64_t now_ns);
 /* A round that began in `epoch` has been answered by a quorum. */
 void lease_extend(Lease *lease, uint64_t epoch, int64_t began_ns, int64_t began_wall_us);
 bool lease_is_held(const Lease *lease, int64_t now_ns, int64_t now_wall_us);
+/* By the clock that leaves less; 0: it is not held. */
+int64_t lease_left_ns(const Lease *lease, int64_t now_ns, int64_t now_wall_us);
 /* Ends the lease and voids the rounds under way. While `released`, none is taken again. */
 void lease_revoke(Lease *lease, bool released);
 /* A message of the leader of `term` is about to be answered. */

@@ -9,9 +9,10 @@
 #include "cluster/protocol.h"
 #include "cluster/shim/shim.h"
 
-#define MEMBERS_MAX          32u
-#define MEMBER_ADDRESS_BYTES 264u
-#define MEMBER_LABEL_BYTES   64u
+#define MEMBERS_MAX             64u
+#define MEMBERS_MAX_RELEASE_0_2 32u
+#define MEMBER_ADDRESS_BYTES    264u
+#define MEMBER_LABEL_BYTES      64u
 
 /* Never reused: a node that lost its disk returns under a new one. 0: none. */
 typedef uint32_t NodeId;
@@ -43,8 +44,14 @@ typedef struct MemberTable {
     uint32_t replication_factor;
     uint32_t protocol; /* the active one; only the home group's counts */
     uint32_t count;
-    Member members[MEMBERS_MAX];
+    Member members[MEMBERS_MAX]; /* in the order of their ids */
 } MemberTable;
+
+/* The most members that all programs of that protocol can read. */
+static inline uint32_t members_limit(uint32_t protocol)
+{
+    return protocol >= PROTOCOL_DIRECTORY_FORMAT_6 ? MEMBERS_MAX : MEMBERS_MAX_RELEASE_0_2;
+}
 
 /* NULL: no such member. */
 Member *members_find(const MemberTable *table, NodeId id);

@@ -222,8 +222,11 @@ void membership_admit(Cluster *cluster, const Member *member, StrBuf *answer)
             return;
         }
     }
-    if (table->count == MEMBERS_MAX) {
-        frame_put(answer, FRAME_REFUSE, STR("the cluster has the maximum number of nodes"));
+    if (table->count >= members_limit(cluster_protocol(cluster))) {
+        frame_put(answer, FRAME_REFUSE,
+                  table->count == MEMBERS_MAX ? STR("the cluster has the maximum number of nodes")
+                                              : STR("the cluster has the maximum number of nodes "
+                                                    "until its upgrade is finalized"));
         return;
     }
     if (may_propose(cluster) && !is_vetoed(cluster, member))

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The outgoing links: two to each peer, kept open and redialled every tick. Frames for a peer that
-// is unreachable or far behind are dropped; Raft and gossip repeat what matters. The Raft thread,
-// but for cluster_connect.
+// The outgoing links: one to each peer and a second for appends, kept open and redialled every
+// tick. Frames for a peer that is unreachable or far behind are dropped; Raft and gossip repeat
+// what matters. The Raft thread, but for cluster_connect.
 #include "cluster/cluster_int.h"
 #include "os/clock.h"
 
@@ -14,8 +14,16 @@
 #define HELD_BYTES_MAX   ((size_t)32 << 10)
 #define SHUN_NS          (2000 * MS_NS)
 
-static Peer *find_slot(Cluster *cluster, NodeId id, size_t count)
+/* A peer has the slot of its id if that was free, so that most searches take one step. */
+static Peer *first_choice(Cluster *cluster, NodeId id)
 {
+    return &cluster->peers[id % ARRAY_COUNT(cluster->peers)];
+}
+
+static Peer *find_slot(Cluster *cluster, Peer *first, NodeId id, size_t count)
+{
+    if (first->id == id)
+        return first;
     for (size_t i = 0; i < count; i++) {
         if (cluster->peers[i].id == id)
             return &cluster->peers[i];
@@ -25,7 +33,7 @@ static Peer *find_slot(Cluster *cluster, NodeId id, size_t count)
 
 Peer *peers_find(Cluster *cluster, NodeId id)
 {
-    return id ? find_slot(cluster, id, cluster->peers_used) : NULL;
+    return id ? find_slot(cluster, first_choice(cluster, id), id, cluster->peers_used) : NULL;
 }
 
 static void hang_up(Peer *peer, int channel)
@@ -52,7 +60,8 @@ Peer *peers_meet(Cluster *cluster, NodeId id, NodeId node, const char *address)
 
     if (peer && strcmp(peer->address, address) == 0)
         return peer;
-    peer = peer ? peer : find_slot(cluster, 0, ARRAY_COUNT(cluster->peers));
+    if (!peer)
+        peer = find_slot(cluster, first_choice(cluster, id), 0, ARRAY_COUNT(cluster->peers));
     if (peer) {
         peer->cluster = cluster;
         cluster->peers_used = MAX(cluster->peers_used, (uint32_t)(peer - cluster->peers) + 1);
@@ -168,6 +177,7 @@ static Status take_welcome(Ctx *ctx, Link *link)
     peer->is_welcome[channel_of(peer, link)] = true;
     peer->is_absent = false;
     peer->is_cut_off = false;
+    peer->heartbeat_tick = 0; /* it may have restarted */
     if (channel_of(peer, link) == LINK_CONTROL) {
         reports_send(peer->cluster, peer);
         peers_dial(peer->cluster);
@@ -221,14 +231,23 @@ static void on_failed(Link *link, const Error *error)
     }
 }
 
+/* Most members of a large home group are learners. Those of a set are about to vote. */
+static bool may_send_appends(const Cluster *cluster)
+{
+    const Member *self = members_find(&cluster->shared.members, cluster->id);
+
+    return cluster->home || (self && self->is_voter);
+}
+
 void peers_dial(Cluster *cluster)
 {
     static const LinkEvents events = {.received = on_received, .failed = on_failed};
+    int channels = may_send_appends(cluster) ? PEER_CHANNELS : LINK_CONTROL + 1;
 
     for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++) {
         Peer *peer = &cluster->peers[i];
 
-        for (int channel = 0; peer->id && channel < PEER_CHANNELS; channel++) {
+        for (int channel = 0; peer->id && channel < channels; channel++) {
             /* A peer that refuses would otherwise cost two TLS handshakes in each round. */
             if (!peer->links[channel] &&
                 (channel == LINK_CONTROL || peer->is_welcome[LINK_CONTROL]))
@@ -306,8 +325,10 @@ static void give_turns(Cluster *cluster, Peer *const *voters, uint32_t needed, b
 
 void peers_spare(Cluster *cluster)
 {
+    if (!cluster->home)
+        return;
     const MemberTable *table = &cluster->shared.members;
-    bool spares = cluster->home && cluster->leadership.term && !cluster->leadership.successor;
+    bool spares = cluster->leadership.term && !cluster->leadership.successor;
     uint32_t needed = members_count_voters(table) / 2;
     bool has_turn[MEMBERS_MAX] = {0};
     uint64_t ranks[MEMBERS_MAX] = {0};

@@ -24,7 +24,8 @@ typedef struct Peer {
     int64_t held_until_ns; /* its appends wait until then; 0: none wait */
     int64_t turns_from_ns; /* it gets no turn in the quorum before then */
     bool needs_snapshot;
-    int64_t live_ns; /* when it was last live */
+    uint64_t heartbeat_tick; /* a learner needs no heartbeat before it */
+    int64_t live_ns;         /* when it was last live */
     int64_t heard_ns;
     _Atomic uint32_t silent_ticks; /* which, unlike time, stand still while this process does */
     PeerStatus status;

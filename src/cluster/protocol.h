@@ -11,7 +11,7 @@
 
 typedef enum Protocol {
     PROTOCOL_RELEASE_0_2 = 18,
-    PROTOCOL_DIRECTORY_FORMAT_6, /* storage/format.h */
+    PROTOCOL_DIRECTORY_FORMAT_6, /* storage/format.h; more members and sets */
     PROTOCOLS_END
 } Protocol;
 

@@ -74,8 +74,7 @@ uint32_t reports_count_cuts(Cluster *cluster)
     return count;
 }
 
-void reports_send(Cluster *cluster, Peer *peer)
-
+static void send_report(Cluster *cluster, Peer *peer, uint32_t cuts_count)
 {
     StrBuf *out = cluster->home ? NULL : peers_output(cluster, peer->id, LINK_CONTROL);
 
@@ -85,7 +84,7 @@ void reports_send(Cluster *cluster, Peer *peer)
     bytes_put_u8(out, hears(peer));
     bytes_put_u64(out, (uint64_t)clock_wall_us());
     bytes_put_u8(out, cluster->is_unfit);
-    bytes_put_u8(out, (uint8_t)reports_count_cuts(cluster));
+    bytes_put_u8(out, (uint8_t)cuts_count);
 
     mutex_lock(&cluster->shared.mutex);
     strbuf_append_str(out, strbuf_str(&cluster->shared.report));
@@ -93,12 +92,19 @@ void reports_send(Cluster *cluster, Peer *peer)
     frame_close(out, start);
 }
 
+void reports_send(Cluster *cluster, Peer *peer)
+{
+    send_report(cluster, peer, reports_count_cuts(cluster));
+}
+
 void reports_send_all(Cluster *cluster)
 {
+    uint32_t cuts_count = reports_count_cuts(cluster);
+
     cluster->has_new_report = false;
     cluster->reported_tick = cluster->ticks;
     for (size_t i = 0; i < ARRAY_COUNT(cluster->peers); i++)
-        reports_send(cluster, &cluster->peers[i]);
+        send_report(cluster, &cluster->peers[i], cuts_count);
 }
 
 void reports_note_frame(Cluster *cluster, Peer *from)
@@ -160,10 +166,12 @@ bool cluster_is_reachable(Cluster *cluster, NodeId id)
     return !is_cut && cluster_is_live(cluster, id);
 }
 
-static void describe_locked(Cluster *group, GroupState *out)
+static void describe_locked(Cluster *group, Scope *scope, GroupState *out)
 {
     const ClusterShared *shared = &group->shared;
     ClusterView view = cluster_view(group);
+    bool omits_learners = !group->home && !cluster_role_leads(view.role) &&
+                          cluster_protocol(group) >= PROTOCOL_DIRECTORY_FORMAT_6;
 
     *out = (GroupState){.set = group->opening.set,
                         .term = view.term,
@@ -172,12 +180,14 @@ static void describe_locked(Cluster *group, GroupState *out)
                         .has_caught_up = cluster_has_caught_up(group),
                         .applied_index = view.self ? engine_applied_index(group->engine) : 0,
                         .last = shared->last,
-                        .seats_count = shared->members.count};
+                        .seats = scope_new_array(scope, SeatState, shared->members.count + 1)};
     for (uint32_t i = 0; i < shared->members.count; i++) {
         const Member *member = &shared->members.members[i];
         NodeId node = group->home ? cluster_set_member_node(member) : member->id;
 
-        out->seats[i] = (SeatState){node, member->is_voter, shared->health[i], shared->lag[i]};
+        if (member->is_voter || !omits_learners)
+            out->seats[out->seats_count++] =
+                (SeatState){node, member->is_voter, shared->health[i], shared->lag[i]};
         if (member->id == view.leader)
             out->leader = node;
     }
@@ -191,12 +201,12 @@ uint32_t cluster_describe_groups(Cluster *home, Scope *scope, GroupState **out)
     for (const Cluster *set = home->shared.sets; set; set = set->next_set)
         count++;
     *out = scope_new_array(scope, GroupState, count);
-    describe_locked(home, *out);
+    describe_locked(home, scope, *out);
     count = 1;
     for (Cluster *set = home->shared.sets; set; set = set->next_set) {
         mutex_lock(&set->shared.mutex);
         if (set->id && !set->stopping && !set->failed)
-            describe_locked(set, &(*out)[count++]);
+            describe_locked(set, scope, &(*out)[count++]);
         mutex_unlock(&set->shared.mutex);
     }
     mutex_unlock(&home->shared.mutex);

@@ -19,7 +19,8 @@ typedef struct SeatState {
     uint64_t lag;
 } SeatState;
 
-/* A Raft group as one of its members sees it. Only the leader knows the others' health and lag. */
+/* A Raft group as one of its members sees it. Only the leader knows the others' health and lag. The
+   other members of the home group list only its voters, so their reports do not grow with it. */
 typedef struct GroupState {
     uint32_t set; /* 0: the home group */
     uint64_t term, members_version, applied_index;
@@ -27,7 +28,7 @@ typedef struct GroupState {
     bool is_leading, has_caught_up;
     LogPoint last; /* index 0: it has not received the data yet */
     uint32_t seats_count;
-    SeatState seats[MEMBERS_MAX];
+    SeatState *seats;
 } GroupState;
 
 /* The home group, then this node's working replicas of sets. Returns their number. */
@@ -45,7 +46,7 @@ typedef struct ReceivedReport {
     Str report;             /* the last one; empty: none has come */
 } ReceivedReport;
 
-/* One for each member, this node included. Returns their number. */
+/* One for each member, this node included, in the order of their ids. Returns their number. */
 uint32_t cluster_reports(Cluster *home, Scope *scope, ReceivedReport **out);
 
 #endif

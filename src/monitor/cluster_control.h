@@ -39,7 +39,7 @@ typedef struct ClusterSetRow {
     NodeIds replicas, healthy; /* its voters, and those of them that are live and caught up */
     uint32_t wanted_count;
     uint64_t lag;
-    bool has_shards;
+    bool has_shards, is_commit_log;
     /* Without a quorum: the live replica whose log reaches furthest, and its last commit. */
     uint32_t survivor;
     int64_t survivor_us;

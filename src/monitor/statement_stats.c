@@ -9,6 +9,7 @@
 #include "catalog/acl.h"
 #include "catalog/security/tenant.h"
 #include "monitor/activity_row.h"
+#include "monitor/statement_merge.h"
 #include "sql/parse/parse.h"
 
 #include <math.h>
@@ -88,21 +89,36 @@ static void drop_least_used_locked(Group *group)
     group->count--;
 }
 
+/* At most `bytes_max` bytes, and not up to the middle of a character. */
+static Str text_beginning(Str text, size_t bytes_max)
+{
+    size_t len = MIN(text.len, bytes_max);
+
+    while (len < text.len && len && (text.ptr[len] & 0xC0) == 0x80)
+        len--;
+    return str_make(text.ptr, len);
+}
+
+static Counted *counted_as_shown(Str shown)
+{
+    Counted *counted = mem_alloc_zero(sizeof *counted + shown.len);
+
+    memcpy(counted->text, shown.ptr, shown.len);
+    counted->text_bytes = shown.len;
+    return counted;
+}
+
 /* The statement's text with its constants replaced. */
 static Counted *counted_new(Str text)
 {
     Scope *scope = scope_open(NULL, "statement text");
-    Str shown = {text.ptr, MIN(text.len, SHOWN_MAX)};
+    Str shown = text_beginning(text, SHOWN_MAX);
     Ctx ctx;
 
     ctx_init(&ctx);
     if (text.len <= NORMALISE_MAX && sql_normalize(&ctx, scope, text, &shown) != OK)
         error_clear(&ctx);
-    while (shown.len < text.len && shown.len && (shown.ptr[shown.len] & 0xC0) == 0x80)
-        shown.len--; /* not in the middle of a character */
-    Counted *counted = mem_alloc_zero(sizeof *counted + shown.len);
-    memcpy(counted->text, shown.ptr, shown.len);
-    counted->text_bytes = shown.len;
+    Counted *counted = counted_as_shown(shown);
     ctx_free(&ctx);
     scope_close(scope);
     return counted;
@@ -147,7 +163,8 @@ static Group *group_of(StatementStats *stats, const StatementTally *tally, uint3
 }
 
 /* Adds a run to a statement that may be new. */
-static void count(StatementStats *stats, const StatementTally *run, Str text)
+static void count(StatementStats *stats, const StatementTally *run, Str text,
+                  Counted *(*make)(Str text))
 {
     uint32_t chain;
     Group *group = group_of(stats, run, &chain);
@@ -156,7 +173,7 @@ static void count(StatementStats *stats, const StatementTally *run, Str text)
     Counted *counted = find_locked(group, chain, run);
     if (counted == NULL) {
         mutex_unlock(&group->mutex);
-        Counted *made = counted_new(text);
+        Counted *made = make(text);
         mutex_lock(&group->mutex);
         counted = find_locked(group, chain, run); /* another session may have been faster */
         if (counted == NULL) {
@@ -183,7 +200,7 @@ void statement_stats_note(StatementStats *stats, StatementTally *tally, const St
         return;
     }
     statement_stats_tell(stats, tally);
-    count(stats, run, text);
+    count(stats, run, text, counted_new);
     *tally = (StatementTally){.hash = run->hash, .role = run->role, .database = run->database};
 }
 
@@ -201,6 +218,75 @@ void statement_stats_tell(StatementStats *stats, StatementTally *tally)
     }
     tally->role = 0; /* nobody has it */
     tally->calls = 0;
+}
+
+// --- of several nodes --------------------------------------------------------------------------
+
+static void put_real(StrBuf *out, double value)
+{
+    uint64_t bits;
+
+    memcpy(&bits, &value, sizeof bits);
+    bytes_put_u64(out, bits);
+}
+
+static double take_real(ByteReader *reader)
+{
+    uint64_t bits = bytes_take_u64(reader);
+    double value;
+
+    memcpy(&value, &bits, sizeof value);
+    return value;
+}
+
+static void put_counted(StrBuf *out, const Counted *counted, size_t text_bytes_max)
+{
+    const StatementTally *tally = &counted->tally;
+
+    bytes_put_u64(out, tally->hash);
+    bytes_put_u32(out, tally->role);
+    bytes_put_u32(out, tally->database);
+    bytes_put_u64(out, tally->calls);
+    bytes_put_u64(out, tally->rows);
+    put_real(out, tally->total_ms);
+    put_real(out, tally->least_ms);
+    put_real(out, tally->most_ms);
+    put_real(out, tally->mean_ms);
+    put_real(out, tally->squares);
+    bytes_put_str(out,
+                  text_beginning(str_make(counted->text, counted->text_bytes), text_bytes_max));
+}
+
+void statement_stats_encode(StatementStats *stats, size_t bytes_max, StrBuf *out)
+{
+    for (Group *group = stats->groups; group < stats->groups + GROUPS; group++) {
+        mutex_lock(&group->mutex);
+        for (uint32_t i = 0; i < CHAINS; i++) {
+            for (const Counted *at = group->chains[i]; at; at = at->next)
+                put_counted(out, at, out->len < bytes_max ? SIZE_MAX : SHOWN_MAX);
+        }
+        mutex_unlock(&group->mutex);
+    }
+}
+
+void statement_stats_merge(StatementStats *stats, ByteReader *encoded)
+{
+    while (encoded->rest.len && !encoded->bad) {
+        StatementTally tally = {.hash = bytes_take_u64(encoded)};
+
+        tally.role = bytes_take_u32(encoded);
+        tally.database = bytes_take_u32(encoded);
+        tally.calls = bytes_take_u64(encoded);
+        tally.rows = bytes_take_u64(encoded);
+        tally.total_ms = take_real(encoded);
+        tally.least_ms = take_real(encoded);
+        tally.most_ms = take_real(encoded);
+        tally.mean_ms = take_real(encoded);
+        tally.squares = take_real(encoded);
+        Str text = bytes_take_str(encoded);
+        if (tally.calls && !encoded->bad)
+            count(stats, &tally, text, counted_as_shown);
+    }
 }
 
 // --- asking ------------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// epoll. The waker is watched for edges, so it is never read.
+// epoll, for edges. So the waker is never read.
 // See poller.h.
 #include "os/poller.h"
 
@@ -23,18 +23,24 @@ void poller_close(Poller *self)
     close(self->wake_fd);
 }
 
-bool poller_watch(Poller *self, int fd, void *owner, bool is_new)
+bool poller_watch(Poller *self, int fd, uint64_t key, bool is_new)
 {
-    struct epoll_event event = {.events = EPOLLIN | EPOLLONESHOT, .data.ptr = owner};
+    struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET, .data.u64 = key};
 
     return epoll_ctl(self->fd, is_new ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd, &event) == 0;
 }
 
-void *poller_wait(Poller *self, int timeout_ms)
+uint32_t poller_wait(Poller *self, int timeout_ms, PollerEvent *out, uint32_t max)
 {
-    struct epoll_event event;
+    struct epoll_event events[POLLER_EVENTS_MAX];
+    int count = epoll_wait(self->fd, events, (int)MIN(max, POLLER_EVENTS_MAX), timeout_ms);
+    uint32_t kept = 0;
 
-    return epoll_wait(self->fd, &event, 1, timeout_ms) == 1 ? event.data.ptr : NULL;
+    for (int i = 0; i < count; i++) {
+        if (events[i].data.u64)
+            out[kept++] = (PollerEvent){events[i].data.u64, events[i].events != EPOLLIN};
+    }
+    return kept;
 }
 
 void poller_wake(Poller *self)

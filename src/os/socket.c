@@ -12,6 +12,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pwd.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/types.h>
 #include <unistd.h>
@@ -126,11 +127,11 @@ static int64_t bytes_moved(ssize_t result)
 
 int64_t socket_send(int fd, Str bytes, int timeout_ms)
 {
-    int64_t sent = bytes_moved(send(fd, bytes.ptr, bytes.len, MSG_NOSIGNAL));
+    int64_t sent = bytes_moved(send(fd, bytes.ptr, bytes.len, MSG_NOSIGNAL | MSG_DONTWAIT));
 
     if (sent != 0 || poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, timeout_ms) <= 0)
         return sent;
-    return bytes_moved(send(fd, bytes.ptr, bytes.len, MSG_NOSIGNAL));
+    return bytes_moved(send(fd, bytes.ptr, bytes.len, MSG_NOSIGNAL | MSG_DONTWAIT));
 }
 
 int64_t socket_receive(int fd, char *buffer, size_t size, int timeout_ms)
@@ -138,6 +139,19 @@ int64_t socket_receive(int fd, char *buffer, size_t size, int timeout_ms)
     if (timeout_ms && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms) <= 0)
         return 0;
     return bytes_moved(recv(fd, buffer, size, MSG_DONTWAIT));
+}
+
+bool socket_wait_in_receive(int fd, int timeout_ms)
+{
+    struct timeval timeout = {timeout_ms / 1000, timeout_ms % 1000 * 1000L};
+
+    return setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 &&
+           ioctl(fd, FIONBIO, &(int){0}) == 0;
+}
+
+int64_t socket_receive_waiting(int fd, char *buffer, size_t size)
+{
+    return bytes_moved(recv(fd, buffer, size, 0));
 }
 
 void socket_shut_down(int fd)

@@ -26,6 +26,9 @@ bool socket_peer_is_own_account(int fd);
    bytes moved: 0 if the time passed, -1 if the connection has ended. */
 int64_t socket_send(int fd, Str bytes, int timeout_ms);
 int64_t socket_receive(int fd, char *buffer, size_t size, int timeout_ms);
+/* After the first, the second is socket_receive with that timeout, in one system call. */
+bool socket_wait_in_receive(int fd, int timeout_ms);
+int64_t socket_receive_waiting(int fd, char *buffer, size_t size);
 /* Ends the connection, and all waits on it. The socket must still be closed. */
 void socket_shut_down(int fd);
 

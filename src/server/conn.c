@@ -575,6 +575,31 @@ static bool wake_locked(Conn *conn)
     return true;
 }
 
+/* The loop that is about to resume its woken connections on this thread. */
+static _Thread_local const Loop *gathering;
+
+void loop_gather_wakes(const Loop *loop)
+{
+    gathering = loop;
+}
+
+void loop_resume_woken(Loop *loop)
+{
+    gathering = NULL;
+    for (;;) { /* one by one: a connection that closes takes itself off the list */
+        mutex_lock(&loop->mutex);
+        Conn *conn = loop->woken;
+        if (conn) {
+            loop->woken = conn->next_woken;
+            conn->is_woken = false;
+        }
+        mutex_unlock(&loop->mutex);
+        if (conn == NULL)
+            break;
+        conn_woken(conn);
+    }
+}
+
 /* Any thread. A wake during a step is heard after it. */
 void conn_wake(void *arg)
 {
@@ -584,7 +609,7 @@ void conn_wake(void *arg)
     mutex_lock(&loop->mutex);
     bool tells = wake_locked(conn);
     mutex_unlock(&loop->mutex);
-    if (tells)
+    if (tells && gathering != loop)
         waker_set(&loop->waker);
 }
 

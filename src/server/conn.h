@@ -158,6 +158,9 @@ void conn_lose(Conn *conn);
 bool conn_is_clogged(const Conn *conn);
 /* Any thread: puts the connection on its loop's list. */
 void conn_wake(void *arg);
+/* Between these two, the loop's own thread wakes connections without a system call. */
+void loop_gather_wakes(const Loop *loop);
+void loop_resume_woken(Loop *loop);
 /* A pool thread is done with the connection; the last that it does with it. */
 void conn_give_back(Conn *conn);
 

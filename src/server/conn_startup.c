@@ -15,6 +15,7 @@
 #include "server/startup_options.h"
 #include "session/audit/node_audit.h"
 #include "session/feature/feature.h"
+#include "session/route/key_node.h"
 
 #include <stdio.h>
 
@@ -76,28 +77,43 @@ static Status read_startup(Ctx *ctx, WireReader reader, Startup *out)
     return OK;
 }
 
-static Status apply_parameter(Ctx *ctx, void *session, Str name, Str value)
-{
-    bool is_branch;
-    Status st = behind_check_parameter(ctx, session_node(session), name, value, &is_branch);
+typedef struct Parameters {
+    Session *session;
+    Scope *scope;
+    Str connect_to; /* checked last, since it depends on the role and the search path */
+} Parameters;
 
-    return is_branch ? st : session_parameter(ctx, session, name, value);
+static Status apply_parameter(Ctx *ctx, void *arg, Str name, Str value)
+{
+    Parameters *self = arg;
+    bool is_branch;
+
+    if (str_equal_nocase(name, STR(CONNECT_TO_PARAMETER))) {
+        self->connect_to = str_copy(self->scope, value);
+        return OK;
+    }
+    Status st = behind_check_parameter(ctx, session_node(self->session), name, value, &is_branch);
+    return is_branch ? st : session_parameter(ctx, self->session, name, value);
 }
 
 static Status apply_parameters(Ctx *ctx, Scope *scope, Session *session, const Startup *startup)
 {
     Status st = OK;
     WireReader params = startup->params;
+    Parameters applied = {.session = session, .scope = scope};
 
     if (startup->logical_replication)
         TRY(session_allow_replication(ctx, session));
-    TRY(startup_options_each(ctx, scope, startup->options, apply_parameter, session));
+    TRY(startup_options_each(ctx, scope, startup->options, apply_parameter, &applied));
     while (params.rest.len > 1) {
         Str name = wire_read_string(&params);
         Str value = wire_read_string(&params);
         if (!is_own_parameter(name) && !is_protocol_option(name))
-            TRY(apply_parameter(ctx, session, name, value));
+            TRY(apply_parameter(ctx, &applied, name, value));
     }
+    /* libpq tries its next host only after an error that precedes AuthenticationOk. */
+    if (applied.connect_to.len)
+        TRY(session_check_connect_to(ctx, scope, session, applied.connect_to));
 done:
     return st;
 }

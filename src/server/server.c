@@ -357,18 +357,9 @@ static void on_wake(uv_poll_t *poll, int status UNUSED, int events UNUSED)
     for (uint32_t i = 0; i < sockets_count; i++)
         take_socket(loop, sockets[i]);
     mem_free(sockets);
-    for (;;) { /* one by one: a connection that closes takes itself off the list */
-        mutex_lock(&loop->mutex);
-        Conn *conn = loop->woken;
-        if (conn) {
-            loop->woken = conn->next_woken;
-            conn->is_woken = false;
-        }
-        mutex_unlock(&loop->mutex);
-        if (conn == NULL)
-            break;
-        conn_woken(conn);
-    }
+    if (loop->cluster)
+        loop_calls_resume(loop);
+    loop_resume_woken(loop);
     if (loop->cluster)
         loop_cluster_woken(loop);
     if (loop == loop->server->loops && atomic_exchange(&loop->server->reload_wanted, false))
@@ -396,8 +387,10 @@ void server_give_socket(Server *server, int fd)
 static void flush_answers(Loop *loop)
 {
     conn_flush_answered(loop);
-    if (loop->cluster)
-        trunks_flush(loop);
+    if (!loop->cluster)
+        return;
+    trunks_flush(loop);
+    loop_calls_flush();
 }
 
 /* Answers go out together: a client that is woken by the first may take the core from the others.
@@ -440,6 +433,8 @@ static void run_loop(void *arg)
     do
         uv_run(&loop->uv, UV_RUN_DEFAULT);
     while (loop->conns || loop->holds);
+    if (loop->cluster)
+        loop_calls_close();
 }
 
 static void loop_open(Server *server, Loop *loop)

@@ -6,6 +6,7 @@
 
 #include "catalog/table_shards.h"
 #include "exec/demand/stream.h"
+#include "exec/eval/own_error.h"
 #include "session/run/lifecycle.h"
 #include "session/session_concurrency.h"
 #include "session/session_int.h"
@@ -29,6 +30,7 @@ struct OpenQuery {
     RelationId *relations; /* by table of a plan that runs routines, when it was opened */
     bool reads_shards, must_read_ahead;
     bool is_running, has_failed;
+    Ctx deferred; /* the error of reading its shards ahead, which has ended the stream's work */
 };
 
 ResultStore *session_result_store(Session *session, Scope *scope)
@@ -76,6 +78,13 @@ bool open_query_suits(const Session *session, const PlannedStatement *statement)
            open_query_pays(session, statement);
 }
 
+bool open_query_suits_cursor(const Session *session, const PlannedStatement *statement)
+{
+    return open_query_suits(session, statement) ||
+           (exec_stream_fits(statement) && !txn_is_delegated(session->txn) &&
+            !statement->is_short && reads_shards(session, statement));
+}
+
 static Status keep_rows(void *arg, Ctx *ctx, const Batch *batch)
 {
     const OpenQueryOptions *options = &((OpenQuery *)arg)->options;
@@ -94,6 +103,8 @@ static void end_stream(void *arg)
         return;
     scope_close(query->stream_scope);
     query->stream_scope = NULL;
+    ctx_free(&query->deferred);
+    query->deferred = (Ctx){0};
     txn_snapshot_release(query->session->txn, &query->snapshot);
     while (*link != query)
         link = &(*link)->next;
@@ -136,7 +147,12 @@ static Status start_stream(OpenQuery *query, const Snapshot *snapshot)
     TRY(exec_stream_open(&session->ctx, query->stream_scope, statement, &env,
                          (ExecSink){keep_rows, query}, &query->stream));
     if (query->must_read_ahead)
-        TRY(run_stream(query, 0));
+        st = run_stream(query, 0);
+    if (query->reads_shards && eval_is_own_error(st)) { /* it belongs to a later fetch */
+        error_adopt(&query->deferred, &session->ctx);
+        scope_reset(query->stream_scope);
+        return OK;
+    }
 done:
     if (st != OK || exec_stream_has_ended(query->stream))
         end_stream(query);
@@ -203,6 +219,11 @@ static Status resume(OpenQuery *query, uint64_t rows)
     Session *session = query->session;
     TxnResumed resumed;
 
+    if (query->deferred.error.status != OK) {
+        st = query->deferred.error.status;
+        error_adopt(&session->ctx, &query->deferred);
+        goto done;
+    }
     concurrency_choose(session);
     TRY(txn_statement_resume(&session->ctx, session->txn, &query->snapshot, &resumed));
     st = run_stream(query, rows);

@@ -28,7 +28,9 @@ ResultStore *session_result_store(Session *session, Scope *scope);
 
 /* False if the SELECT had better run to its end at once. */
 bool open_query_suits(const Session *session, const PlannedStatement *statement);
-/* The same as far as the plan decides it, also on a follower. */
+/* The same for a cursor, which must not raise the errors of its rows when it opens. */
+bool open_query_suits_cursor(const Session *session, const PlannedStatement *statement);
+/* As open_query_suits, as far as the plan decides it, also on a follower. */
 bool open_query_pays(const Session *session, const PlannedStatement *statement);
 /* Within the statement whose snapshot it keeps. It is closed with `scope`. */
 Status open_query_new(Session *session, Scope *scope, const OpenQueryOptions *options,

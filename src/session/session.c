@@ -28,6 +28,7 @@
 #include "storage/replica/gate.h"
 #include "storage/replica/outbox.h"
 #include "txn/delegated.h"
+#include "txn/remote.h"
 #include "txn/replica.h"
 
 #include <stdio.h>
@@ -191,6 +192,8 @@ void session_close(Session *session)
         return;
     while (atomic_load(&session->durable_wakes)) /* API-2: the log's thread is about to finish */
         thread_yield();
+    if (session->commit_tail)
+        session->commit_tail->finish(session->commit_tail, false);
     watchdog_free(session->watchdog);
     session->watchdog = NULL;
     session->options.keeps_time = false;
@@ -576,7 +579,11 @@ Str session_portal_text(const Session *session, Str portal)
 /* The request has failed: its transaction too. */
 static SessionStep fail(Session *session)
 {
-    const Request *request = &session->request;
+    Request *request = &session->request;
+
+    request->fails_on_pool = request->on_loop && session->txn && txn_is_spread(session->txn);
+    if (request->fails_on_pool)
+        return STEP_POOL;
     Str text = request->kind == REQUEST_EXECUTE ? session_portal_text(session, request->name)
                                                 : request->text;
 
@@ -596,22 +603,6 @@ static SessionStep fail(Session *session)
     session_txn_fail(session);
     session->request.kind = REQUEST_NONE;
     return STEP_DONE;
-}
-
-/* API-1. 0 not waiting for the log (any more), 1 still waiting; a failed log is an error. */
-static int awaits_log(Session *session)
-{
-    if (!session->request.committing)
-        return 0;
-    int state = atomic_load(&session->durable_state);
-    if (state == 0)
-        return 1;
-    session->request.committing = false;
-    if (state == 2)
-        error_raise(&session->ctx, E_IO, "the log could not be written");
-    if (state == 3)
-        (void)storage_outcome_unknown(&session->ctx, session->node->storage);
-    return 0;
 }
 
 static SessionStep step_of(RunAnswer answer)
@@ -750,8 +741,9 @@ static SessionStep step_statement(Session *session, bool last, bool on_pool)
     Status st = request->run.phase == RUN_FINISH ? OK : finish_statement(session, last, &waits);
     if (st != OK)
         return step_uncommitted(session, st);
-    if (awaits_log(session))
-        return STEP_WAIT;
+    SessionStep step = session_await_commit(session);
+    if (step != STEP_DONE)
+        return step;
     if (session->ctx.error.status != OK || complete(session, request->run.tag) != OK)
         return fail(session);
     note_end(session);
@@ -877,8 +869,9 @@ static SessionStep step_execute(Session *session, bool on_pool)
         session_audit_result(session);
         request->run.phase = RUN_FINISH;
     }
-    if (awaits_log(session))
-        return STEP_WAIT;
+    SessionStep step = session_await_commit(session);
+    if (step != STEP_DONE)
+        return step;
     if (session->ctx.error.status != OK)
         return fail(session);
     if (!request->only_opens &&
@@ -906,8 +899,9 @@ static SessionStep step_sync(Session *session)
         request->parsed = true;
         request->committing = waits;
     }
-    if (awaits_log(session))
-        return STEP_WAIT;
+    SessionStep step = session_await_commit(session);
+    if (step != STEP_DONE)
+        return step;
     return session->ctx.error.status == OK ? STEP_DONE : fail(session);
 }
 
@@ -952,12 +946,15 @@ static SessionStep step_request(Session *session, bool on_pool)
 
     if (still_waits(session))
         return STEP_WAIT;
-    if (!on_pool && (session->request.lost || may_check_deferred(session) ||
-                     notify_is_pending(session->notify) || request_blocks(session)))
+    if (!on_pool &&
+        (session->request.lost || session->request.fails_on_pool || may_check_deferred(session) ||
+         notify_is_pending(session->notify) || request_blocks(session)))
         return STEP_POOL;
     Status st = resume_transaction(session);
     session->request.on_loop = !on_pool;
-    SessionStep step = st == OK ? step_by_kind(session, on_pool) : start_over_or_fail(session);
+    SessionStep step = session->request.fails_on_pool ? fail(session)
+                       : st == OK                     ? step_by_kind(session, on_pool)
+                                                      : start_over_or_fail(session);
     session->request.on_loop = false;
     if (step == STEP_DONE)
         end_request(session);

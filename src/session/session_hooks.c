@@ -88,8 +88,11 @@ void session_settle_attempt(Session *session, Status outcome)
 
     if (session->nested.frame)
         return;
-    if (runs_again)
+    if (runs_again) {
         session->nested.cursors_named = session->nested.cursors_settled;
+        atomic_store(&session->random_state, session->random_settled);
+    }
+    session->random_settled = atomic_load(&session->random_state);
     session->nested.cursors_settled = session->nested.cursors_named;
     if (LIKELY(session->earlier_values.count == 0))
         return;

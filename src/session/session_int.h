@@ -88,9 +88,11 @@ typedef struct Request {
     struct SharedText *shared_text; /* a copy of `text` for the statements that it prepares */
     AstList statements;
     uint32_t at;
-    bool committing; /* the transaction has been committed, the log is awaited */
-    bool lost;       /* the transaction is to be run again */
-    Str name;        /* statement or portal */
+    bool committing;       /* the transaction has been committed, the log is awaited */
+    bool has_begun_commit; /* its next attempt must finish it, or else abort the transaction */
+    bool fails_on_pool;    /* its error is raised, but the rollback waits for other nodes */
+    bool lost;             /* the transaction is to be run again */
+    Str name;              /* statement or portal */
     Oid *types;
     uint32_t types_count;
     uint64_t rows_max;
@@ -107,6 +109,7 @@ struct Session {
     SessionOptions options;
     SessionInfo info;
     _Atomic uint64_t random_state; /* random()'s */
+    uint64_t random_settled;       /* what it was before the statement's attempt */
     Settings *settings;
     Settings *settings_initial; /* what RESET goes back to; NULL: the node's */
     Settings *settings_before;  /* what ROLLBACK goes back to */
@@ -167,6 +170,7 @@ struct Session {
     DurableWaiter durable;
     bool leads_flushes;
     _Atomic int durable_state;      /* 0 waiting, 1 durable, 2 failed, 3 unknown */
+    struct CommitTail *commit_tail; /* may be NULL */
     _Atomic uint32_t durable_wakes; /* on their way: the session must not go before they are done */
     _Atomic bool cancel;
     _Atomic(CancelReason) cancel_reason;
@@ -215,6 +219,9 @@ void session_end_preparing(Session *session);
 bool session_is_ahead_of_log(const Session *session);
 /* Commits; *waits says that durable_state must be awaited before anything is acknowledged. */
 Status session_txn_commit(Session *session, bool *waits);
+/* API-1. STEP_DONE once the commit, if there is one, is durable and known. A failed log is an
+ * error. */
+SessionStep session_await_commit(Session *session);
 /* Continues the transaction that has moved here. */
 Status session_txn_adopt(Session *session);
 /* After a failed statement: an explicit block is marked failed, everything else rolled back. */
@@ -274,8 +281,8 @@ RunAnswer session_copy_continue(Session *session, Run *run);
 void session_copy_free(Run *run);
 /* session_hooks.c */
 extern const SessionHooks session_hooks;
-/* After an attempt of a statement. If it will run again, currval, lastval and the numbers of
-   unnamed cursors go back. */
+/* After an attempt of a statement. If it will run again, currval, lastval, random() and the numbers
+ * of unnamed cursors go back. */
 void session_settle_attempt(Session *session, Status outcome);
 
 #endif

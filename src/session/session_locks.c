@@ -4,8 +4,10 @@
 // pg_locks. Called on the thread that runs the statement, which may block.
 #include "session/session_int.h"
 
+#include "base/hash.h"
 #include "base/map.h"
 #include "catalog/security/tenant.h"
+#include "session/monitor/figures.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
 
@@ -170,14 +172,14 @@ static void add_transaction_rows(Scope *scope, const LockRow *locks, FuncRows *o
 
     for (uint32_t i = 0, count = out->count; i < count; i++) {
         const LockRow *lock = &locks[i];
+        uint64_t owner = hash_combine(hash_u64(lock->owner), (uint32_t)lock->pid); /* on any node */
 
         if (lock->tag.kind != LOCK_TABLE || !lock->granted ||
-            lock->mode < TABLE_ROW_EXCLUSIVE - TABLE_ACCESS_SHARE ||
-            u64map_get(listed, lock->owner))
+            lock->mode < TABLE_ROW_EXCLUSIVE - TABLE_ACCESS_SHARE || u64map_get(listed, owner))
             continue;
         Datum *row = out->values + (size_t)out->count++ * COLUMNS_COUNT;
 
-        u64map_put(listed, lock->owner, row);
+        u64map_put(listed, owner, row);
         memcpy(row, out->values + (size_t)i * COLUMNS_COUNT, COLUMNS_COUNT * sizeof *row);
         row[COLUMN_TYPE] = text_datum("transactionid");
         row[COLUMN_DATABASE].is_null = row[COLUMN_RELATION].is_null = true;
@@ -190,8 +192,11 @@ Status session_lock_rows(Session *session, FuncCall *call, const Datum *arg UNUS
 {
     Scope *scope = call->state_scope;
     LockRow *locks;
+    Status st =
+        cluster_figures_list_locks(call->ctx, scope, session_figures(session), &locks, &out->count);
 
-    lock_list(txn_manager_locks(atomic_load(&session->node->txns)), scope, &locks, &out->count);
+    if (st != OK)
+        return st;
     uint32_t shown = 0;
     for (uint32_t i = 0; i < out->count; i++) {
         if (tenancy_shows_backend(session, locks[i].pid))

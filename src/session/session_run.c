@@ -466,7 +466,7 @@ static bool runs_on_demand(const Session *session, const Run *run)
          !(exec_stream_matters(plan) || fetches_small_part(session, run))))
         return false;
     if (!session_coordinates(session))
-        return open_query_suits(session, plan);
+        return cursor ? open_query_suits_cursor(session, plan) : open_query_suits(session, plan);
     return run->portal->name.len ? !cursors_suit_plan(plan) : !plan->is_small;
 }
 
@@ -638,10 +638,19 @@ done:
     return session_answer(session, st);
 }
 
+/* Whether an event loop may try the statement although its transaction is spread. */
+static bool may_park(const Session *session, const AstNode *ast)
+{
+    bool commits = ast_is(ast, AST_TRANSACTION) && session->block == BLOCK_EXPLICIT &&
+                   ((const AstTransaction *)ast)->kind == AST_TX_COMMIT;
+
+    return (commits || statement_is_planned(ast->kind)) && !txn_needs_pool(session->txn);
+}
+
 RunAnswer session_run(Session *session, Run *run, bool on_pool)
 {
     if (!on_pool && session->txn &&
-        (txn_is_spread(session->txn) ||
+        ((txn_is_spread(session->txn) && !may_park(session, run->ast)) ||
          (ast_is(run->ast, AST_TRANSACTION) &&
           (session_has_deferred(session) || session->nested.open_queries))))
         return RUN_POOL;

@@ -23,8 +23,10 @@
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/route/move.h"
+#include "storage/replica/gate.h"
 #include "storage/replica/replica.h"
 #include "txn/delegated.h"
+#include "txn/drawn.h"
 #include "txn/lock.h"
 #include "txn/prepared.h"
 #include "txn/read_only.h"
@@ -208,6 +210,24 @@ static void await_durable(Session *session, Timestamp durable_ts, bool *waits)
         atomic_fetch_sub(&session->durable_wakes, 1);
 }
 
+SessionStep session_await_commit(Session *session)
+{
+    if (!session->request.committing)
+        return STEP_DONE;
+    int state = atomic_load(&session->durable_state);
+    if (state == 0)
+        return STEP_WAIT;
+    if (session->commit_tail && !session->commit_tail->finish(session->commit_tail, state == 1))
+        return STEP_POOL;
+    session->commit_tail = NULL;
+    session->request.committing = false;
+    if (state == 2)
+        error_raise(&session->ctx, E_IO, "the log could not be written");
+    if (state == 3)
+        (void)storage_outcome_unknown(&session->ctx, session->node->storage);
+    return STEP_DONE;
+}
+
 /* synchronous_commit's second choice. The next login, on any node, must see a role or database. */
 static bool acknowledges_early(const Session *session)
 {
@@ -270,20 +290,24 @@ done:
     return st;
 }
 
-/* An event loop commits in a shard of its own node; *waits then says that the shard's log will wake
-   the session. */
+/* An event loop commits in a shard or a commit log of its own node; *waits then says that this will
+   wake the session. */
 static Status try_commit(Session *session, Timestamp *durable_ts, bool *waits)
 {
     bool parks = waits && session->request.on_loop && txn_is_distributed(session->txn);
 
     if (parks)
         prepare_wait(session, 0);
-    txn_offer_waiter(session->txn, parks ? &session->durable : NULL);
+    txn_offer_waiter(session->txn, parks ? &session->durable : NULL, &session->commit_tail);
     Status st = txn_try_commit(&session->ctx, session->txn, durable_ts);
-    if (parks && session->durable.ts)
-        *waits = true;
-    else if (parks)
+    session->request.has_begun_commit = st == STATUS_TO_POOL;
+    if (!parks)
+        return st;
+    *waits = session->durable.ts || session->commit_tail;
+    if (!session->durable.ts) {
+        atomic_store(&session->durable_state, 1);
         atomic_fetch_sub(&session->durable_wakes, 1);
+    }
     return st;
 }
 
@@ -422,16 +446,39 @@ void session_txn_abort(Session *session)
 static void roll_back_to(Session *session, TxnSavepoint mark, void (*undo)(Txn *, TxnSavepoint))
 {
     txn_cancel_wait(session->txn);
+    mark.locks = MIN(mark.locks, txn_savepoint(session->txn).locks); /* before it is adopted */
     undo(session->txn, mark);
     catalog_refresh(session->catalog);
 }
 
+/* A rollback to a savepoint does not release them. */
+static void keep_sequence_locks(Session *session)
+{
+    LockOwner *owner = txn_lock_owner(session->txn);
+    uint8_t mode;
+    LockTag tag;
+
+    for (uint32_t i = 0; i < owner->held_count; i++) {
+        lock_held_at(owner, i, &tag, &mode);
+        const Object *object =
+            tag.kind == LOCK_TABLE ? catalog_by_oid(session->catalog, tag.object) : NULL;
+
+        if (object && object->kind == OBJECT_SEQUENCE)
+            txn_keep_lock_at(session->txn, i);
+    }
+}
+
+/* It takes its locks in the order in which the follower had them. */
 Status session_txn_adopt(Session *session)
 {
+    uint64_t before = txn_savepoint(session->txn).locks;
+
     session->routing.has_arrived = false;
     Status st = session->block == BLOCK_FAILED ? OK : txn_adopt(&session->ctx, session->txn);
+    uint64_t after = txn_savepoint(session->txn).locks;
     for (Savepoint *at = session->savepoints; at; at = at->outer)
-        at->mark.locks = txn_savepoint(session->txn).locks;
+        at->mark.locks = MIN(before + at->mark.locks, after);
+    keep_sequence_locks(session);
     return st;
 }
 
@@ -439,7 +486,8 @@ Status session_txn_adopt(Session *session)
 void session_txn_fail(Session *session)
 {
     session->unopened = NULL;
-    if (session->block == BLOCK_EXPLICIT || session->block == BLOCK_FAILED) {
+    if (!session->request.has_begun_commit &&
+        (session->block == BLOCK_EXPLICIT || session->block == BLOCK_FAILED)) {
         if (session->txn && session->block == BLOCK_EXPLICIT && session->savepoints)
             roll_back_to(session, session->savepoints->mark, txn_fail_to);
         else if (session->txn && session->block == BLOCK_EXPLICIT)

@@ -452,15 +452,20 @@ static Status settle(Session *session, Scope *scope, Oid oid)
         return txn_shard_command(
             &session->ctx, session->txn,
             &(ShardCommand){.kind = SHARD_SETTLE, .relation = table->relation_id});
-    Status st = storage_settle(&session->ctx, env.storage, table->relation_id);
-    for (uint32_t i = 0; st == OK && i < table->indexes_count; i++) {
-        const Index *index = table->indexes[i];
+    Status st = OK;
 
-        if (index_has_files(index))
-            st = storage_settle(&session->ctx, env.storage, index->relation_id);
-        else
-            st = vector_index_build(&session->ctx, scope, &env, table, index);
+    /* The indexes come first. They have more keys, which the purge of the table's rows from tier 3
+       would otherwise copy to new files just before they are purged themselves. */
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (index_has_files(table->indexes[i]))
+            TRY(storage_settle(&session->ctx, env.storage, table->indexes[i]->relation_id));
     }
+    TRY(storage_settle(&session->ctx, env.storage, table->relation_id));
+    for (uint32_t i = 0; i < table->indexes_count; i++) {
+        if (!index_has_files(table->indexes[i]))
+            TRY(vector_index_build(&session->ctx, scope, &env, table, table->indexes[i]));
+    }
+done:
     return st;
 }
 

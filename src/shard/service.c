@@ -14,8 +14,6 @@
 #include "shard/set/outboxes.h"
 #include "shard/set/replicas.h"
 
-static _Thread_local bool is_event_loop;
-
 ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
                                 const ClusterHost *host)
 {
@@ -72,6 +70,7 @@ void shard_service_free(ShardService *service)
     events_free(service->events);
     notes_free(service->notes);
     lines_free(service->lines);
+    shard_loops_free(service);
     outboxes_free(service->outboxes);
     condition_free(&service->returned);
     mutex_free(&service->mutex);
@@ -160,16 +159,6 @@ void shard_log(const ShardService *service, const char *format, ...)
     mem_free(message);
 }
 
-void shard_mark_event_loop(void)
-{
-    is_event_loop = true;
-}
-
-bool shard_on_event_loop(void)
-{
-    return is_event_loop;
-}
-
 Status shard_to_pool(Ctx *ctx)
 {
     error_raise(ctx, STATUS_TO_POOL, "an event loop cannot wait for a shard");
@@ -220,7 +209,7 @@ bool shard_failpoint_is_set(const ShardService *service, const char *name)
 
 void shard_failpoint(const ShardService *service, const char *name, const _Atomic bool *active)
 {
-    if (is_event_loop) /* its caller has looked before it began */
+    if (shard_on_event_loop()) /* its caller has looked before it began */
         return;
     for (bool is_first = true; *active && shard_failpoint_is_set(service, name); is_first = false) {
         if (is_first)

@@ -27,7 +27,7 @@ Status shard_lead(Ctx *ctx, ShardService *service);
 void shard_detach(ShardService *service);
 /* Of followers, for a planned transfer of the home group's leadership. */
 uint32_t shard_count_transactions(ShardService *service);
-void shard_accept(ShardService *service, LinkSocket socket, NodeId from);
+void shard_accept(ShardService *service, LinkSocket socket, NodeId from, bool is_for_loop);
 const char *shard_vetoes_removal(ShardService *service, NodeId id);
 /* Why a node of that region must not join yet, in `scope`; NULL: it may. */
 const char *shard_vetoes_region(ShardService *service, Scope *scope, const char *region);
@@ -38,14 +38,43 @@ void shard_health(ShardService *service, Scope *scope, ClusterHealth *out);
 double shard_archive_lag_seconds(ShardService *service);
 /* The calls to other nodes that have read, locked, written or committed rows. */
 uint64_t shard_row_calls_count(const ShardService *service);
+/* Those that it has served as the home leader, for the transactions of followers. */
+uint64_t shard_leader_calls_count(const ShardService *service);
 /* Adds to the event log, soon and if a leader can be reached. The message is copied. */
 void shard_add_event(ShardService *service, ClusterEvent event);
 
-/* The calling thread must not wait for the network. */
-void shard_mark_event_loop(void);
+typedef struct LoopSocket LoopSocket;
+
+/* What an event loop does for the lines that it reads. Its own thread, unless stated. */
+typedef struct ShardLoopHost {
+    void *arg;
+    /* Makes the loop call shard_resume_loop. Any thread. */
+    void (*wake)(void *arg);
+    /* Returns a watch that is off, or NULL. The descriptor becomes non-blocking. */
+    void *(*open_watch)(void *arg, int fd, LoopSocket *socket);
+    /* While it is on and the socket has input or has ended, the loop calls shard_read_socket. */
+    void (*switch_watch)(void *watch, bool is_on);
+    /* The descriptor may be closed right after this. */
+    void (*close_watch)(void *watch);
+} ShardLoopHost;
+
+/* From now on the calling thread must not wait for the network. The loops are numbered from 0. */
+void shard_enter_loop(ShardService *service, ShardLoopHost host, uint32_t index);
+void shard_read_socket(LoopSocket *socket);
+/* Does what other threads have left for the loop. */
+void shard_resume_loop(void);
+/* Sends the requests that its statements have left. Call it before the loop sleeps. */
+void shard_flush_loop(void);
+/* Closes its watches. */
+void shard_leave_loop(void);
 /* After each step of a session on an event loop: a request whose answer would let the statement go
    on there. It is empty if there is none, and valid until the next step. */
 Str shard_take_errand(NodeId *node);
+/* Likewise: the nanoseconds after which the statement could go on there; 0: none. */
+int64_t shard_take_pause(void);
+/* Likewise: if the session with this wake argument awaits replies, it is woken for each, and should
+   be stepped again at the returned time at the latest; 0: it awaits none. */
+int64_t shard_take_parked(const void *wake_arg);
 /* At that node. It does not block; the answer stays empty if it would have to. */
 void shard_serve_errand(ShardService *service, Str request, StrBuf *answer);
 /* For the thread's next steps; take it back with an empty one. */

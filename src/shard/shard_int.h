@@ -28,21 +28,21 @@ struct ShardService {
     uint32_t cores;
     _Atomic bool retiring, stopping;
     _Atomic Timestamp horizon; /* no snapshot of the cluster is older */
-    _Atomic Timestamp tick_ts; /* of the last directive */
     /* From the monitor: all standbys have the commits up to here. TIMESTAMP_MAX: there is none; 0:
      * not known. */
     _Atomic Timestamp standby_ts;
     _Atomic Timestamp local_ts; /* at or above all commits that this node has made in sets */
-    _Atomic NodeId set_leaders[SETS_MAX]; /* the same */
+    _Atomic NodeId set_leaders[SETS_MAX]; /* from the last directive */
     _Atomic Timestamp set_durable_ts[SETS_MAX];
     _Atomic uint32_t incarnations[SETS_MAX];
     _Atomic Timestamp erase_requests[UINT8_MAX + 1]; /* see NodeRetention */
     /* From the monitor: the set has had no quorum for a while. */
     _Atomic bool is_down[SETS_MAX];
-    _Atomic uint32_t fragments_count; /* running here */
-    _Atomic uint64_t row_calls_count; /* sent to other nodes */
-    _Atomic bool has_cut_link;        /* from the monitor: between any two live nodes */
-    _Atomic bool is_attached;         /* the cluster is known not to be a detached copy */
+    _Atomic uint32_t fragments_count;    /* running here */
+    _Atomic uint64_t row_calls_count;    /* sent to other nodes */
+    _Atomic uint64_t leader_calls_count; /* served for followers' transactions */
+    _Atomic bool has_cut_link;           /* from the monitor: between any two live nodes */
+    _Atomic bool is_attached;            /* the cluster is known not to be a detached copy */
     struct Lines *lines;
     struct Outboxes *outboxes;
     struct Inlets *inlets;
@@ -55,6 +55,7 @@ struct ShardService {
     Condition returned;
     Coordinator *coordinator; /* of the attached node */
     uint32_t borrowers;
+    struct ShardLoop *loops;
     LoadMeter meter;
     NodeLoads loads; /* of the last directive */
 };
@@ -62,6 +63,11 @@ struct ShardService {
 static inline ClusterView shard_home_view(const ShardService *service)
 {
     return cluster_view(*service->home);
+}
+
+static inline NodeId shard_own_id(const ShardService *service)
+{
+    return cluster_own_id(*service->home);
 }
 
 static inline Timestamp shard_wall_ts(void)

@@ -225,6 +225,12 @@ bool storage_had_older_format(const Storage *storage)
     return storage->had_older_format;
 }
 
+/* The reader may hold structure_mutex. If the merger misses this signal, it gets a later one. */
+static void wake_merger(void *storage)
+{
+    condition_broadcast(&((Storage *)storage)->changed);
+}
+
 static Status open_wos(Ctx *ctx, Storage *storage)
 {
     Status st = OK;
@@ -240,6 +246,8 @@ static Status open_wos(Ctx *ctx, Storage *storage)
         .horizon_arg = storage,
         .dropped = collector_dropped,
         .dropped_arg = storage,
+        .review_due = wake_merger,
+        .review_arg = storage,
         .moved_open = storage_collect_open,
         .moved = storage_collect_moved,
         .moved_close = storage_collect_close,

@@ -100,6 +100,8 @@ struct Storage {
     void *sharded_size_arg;
 
     Mutex commit_mutex;
+    _Atomic(CommitClock) commit_clock; /* changes under the mutex; NULL: none */
+    void *_Atomic commit_clock_arg;
     Timestamp clock_ts; /* commits are above it */
     Timestamp last_ts;
     DeltaGeneration *active; /* that of layers[0] */

@@ -5,6 +5,7 @@
 #include "txn/branch.h"
 
 #include "storage/write/load.h"
+#include "txn/rows/follow.h"
 #include "txn/rows/rows_int.h"
 
 /* Of one row that are looked at. With more, an operation may wait where it need not. */
@@ -51,12 +52,22 @@ void txn_branch_skip_to(Txn *txn, WriteMark mark)
     writeset_skip_to(txn->writes, mark);
 }
 
+/* One with a mode is the update of a row that a fetch has locked. */
+static Status put(Ctx *ctx, Txn *txn, const RowOp *op)
+{
+    Status st = txn_put_unlocked(ctx, txn, op->relation, op->key, op->row);
+
+    if (st == OK && op->mode)
+        txn_note_update(txn, &(KeyPlace){op->relation, op->key}, op->mode);
+    return st;
+}
+
 static Status apply_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict)
 {
     *flag = false;
     *verdict = TXN_GRANTED;
     switch (op->kind) {
-    case ROW_OP_PUT: return txn_put_unlocked(ctx, txn, op->relation, op->key, op->row);
+    case ROW_OP_PUT: return put(ctx, txn, op);
     case ROW_OP_ERASE: return txn_delete_unlocked(ctx, txn, op->relation, op->key);
     case ROW_OP_INSERT: return txn_insert(ctx, txn, op->relation, op->key, op->row, flag, verdict);
     case ROW_OP_UPDATE:
@@ -81,6 +92,10 @@ static Status apply_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerd
         return txn_lock_row(ctx, txn, op->relation, op->key, op->mode,
                             op->kind == ROW_OP_LOCK_NOWAIT, op->kind == ROW_OP_LOCK_SKIP, flag,
                             verdict);
+    case ROW_OP_FOLLOW: return follow_serve_lock(ctx, txn, op, flag, verdict);
+    case ROW_OP_AWAIT:
+        return txn_await_writers(ctx, txn, &(KeyPlace){op->relation, op->key}, verdict);
+    case ROW_OP_NOTE_MOVE: return follow_serve_move(ctx, txn, op);
     }
     return error_raise(ctx, E_PROTOCOL_VIOLATION, "unknown row operation %d", (int)op->kind);
 }
@@ -105,12 +120,14 @@ Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdic
 static uint8_t lock_mode_of(const RowOp *op)
 {
     switch (op->kind) {
-    case ROW_OP_INSERT: return ROW_INSERTED;
+    case ROW_OP_INSERT:
+    case ROW_OP_AWAIT: return ROW_INSERTED;
     case ROW_OP_UPDATE:
     case ROW_OP_FETCH: return written_mode(op->mode);
     case ROW_OP_DELETE: return ROW_WRITTEN;
     case ROW_OP_REFERENCE:
     case ROW_OP_REQUIRE: return ROW_KEY_SHARE;
+    case ROW_OP_FOLLOW: return (uint8_t)op->mode;
     default: return op->mode ? (uint8_t)op->mode : ROW_UPDATE;
     }
 }
@@ -144,6 +161,11 @@ bool txn_branch_would_miss(const Txn *prepared, const RowOp *op, bool is_live)
     if (is_live && written == WRITE_ROW && row_op_only_refers(op))
         return false;
     return !would_block(prepared, &row, lock_mode_of(op));
+}
+
+void txn_branch_may_miss_moves(Txn *txn)
+{
+    key_changes_note_gap(&txn->key_changes);
 }
 
 WriteSet *txn_branch_writes(Txn *txn)
@@ -180,13 +202,18 @@ Status txn_branch_decide(Ctx *ctx, Txn *txn, Timestamp ts)
     if (st == OK) {
         serial_end(txn->serial);
         txn->serial = NULL;
+        if (txn->key_changes)
+            key_changes_publish(txn->manager->key_changes, &txn->key_changes, ts);
     }
     return st;
 }
 
 void txn_manager_begin_term(TxnManager *manager)
 {
-    serial_ring_raise_floor(manager->serial, storage_installed_ts(manager->storage));
+    Timestamp ts = storage_installed_ts(manager->storage);
+
+    serial_ring_raise_floor(manager->serial, ts);
+    key_change_log_restart(manager->key_changes, ts);
 }
 
 void txn_branch_set_wake_arg(Txn *txn, void *arg)

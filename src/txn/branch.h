@@ -18,6 +18,8 @@ void txn_branch_unpin(Txn *txn);
 /* Its next write gets this number, or a higher one. */
 void txn_branch_skip_to(Txn *txn, WriteMark mark);
 Status txn_branch_row(Ctx *ctx, Txn *txn, const RowOp *op, bool *flag, TxnVerdict *verdict);
+/* Its coordinator sends no ROW_OP_NOTE_MOVE, so a row that it deletes may live on. */
+void txn_branch_may_miss_moves(Txn *txn);
 /* NULL before its first operation. */
 WriteSet *txn_branch_writes(Txn *txn);
 /* Takes the locks that were deferred. No wake call follows. */
@@ -30,7 +32,7 @@ Status txn_branch_promise(Ctx *ctx, Txn *txn);
 /* Just before its writes are logged at `ts`, in the order of the commits. Only a branch without a
    promise can fail. */
 Status txn_branch_decide(Ctx *ctx, Txn *txn, Timestamp ts);
-/* A new leader knows nothing of the SERIALIZABLE commits so far. */
+/* A new leader knows nothing of the SERIALIZABLE commits and the changes of keys so far. */
 void txn_manager_begin_term(TxnManager *manager);
 
 static inline bool row_op_only_refers(const RowOp *op)

@@ -298,14 +298,22 @@ Status txn_lock_delegated(Ctx *ctx, Txn *txn, const LockTag *tag, uint8_t mode)
     return st;
 }
 
-/* A claim only grows, so the locks go all together or stay. */
+/* A transaction that has nothing left begins a new claim, which may get a new lease. */
 void txn_release_delegated(Txn *txn, TxnSavepoint savepoint)
 {
-    if (savepoint.locks || savepoint.writes != TXN_BEGINNING.writes || txn->remote.nests_snapshots)
-        return;
-    if (txn->remote.txn)
-        ops_of(txn->manager)->release_locks(txn->remote.txn);
-    lock_release(txn->manager->locks, &txn->owner, 0);
+    const DelegationOps *ops = ops_of(txn->manager);
+    uint32_t held_count = txn->owner.held_count;
+
+    if (!savepoint.locks && savepoint.writes == TXN_BEGINNING.writes &&
+        !txn->remote.nests_snapshots) {
+        if (txn->remote.txn)
+            ops->release_locks(txn->remote.txn);
+        lock_release(txn->manager->locks, &txn->owner, 0);
+    } else if (txn->remote.txn) {
+        lock_roll_back(txn->manager->locks, &txn->owner, (uint32_t)savepoint.locks);
+        bulk_trim(txn, (uint32_t)savepoint.locks);
+        ops->shrink_claim(txn->remote.txn, txn->owner.held_count < held_count);
+    }
 }
 
 Status txn_validate_pin(Ctx *ctx, Txn *txn, bool runs_routines, bool *is_valid)

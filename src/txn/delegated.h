@@ -67,6 +67,8 @@ typedef struct DelegationOps {
     bool (*covers)(void *arg, uint32_t database, uint32_t table);
     Status (*lock)(Ctx *ctx, RemoteTxn *remote, const LockTag *tag, uint8_t mode);
     void (*release_locks)(RemoteTxn *remote);
+    /* After a rollback to a savepoint: keeps only the locks of txn_lock_owner. */
+    void (*shrink_claim)(RemoteTxn *remote, bool has_released);
     Status (*validate_pin)(Ctx *ctx, RemoteTxn *remote, bool runs_routines, bool *is_valid);
     /* With `nests_snapshots` it may replace *ts, the timestamp of the statement's snapshot. */
     Status (*begin_statement)(Ctx *ctx, RemoteTxn *remote, const DelegatedStatement *statement,

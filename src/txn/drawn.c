@@ -5,6 +5,7 @@
 #include "txn/drawn.h"
 
 #include "base/memory.h"
+#include "txn/lock_int.h"
 #include "txn/txn_int.h"
 
 /* Statements that draw more wait in place. */
@@ -21,6 +22,12 @@ Status txn_lock_sequence(Ctx *ctx, Txn *txn, uint32_t sequence, TxnVerdict *verd
         txn->drawn.locked_at = txn->releases;
     }
     return st;
+}
+
+void txn_keep_lock_at(Txn *txn, uint32_t at)
+{
+    ASSERT(at < txn->owner.held_count);
+    txn->owner.held[at].is_kept = true;
 }
 
 bool txn_holds_sequence(const Txn *txn, uint32_t sequence)

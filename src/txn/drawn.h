@@ -25,6 +25,8 @@ typedef struct DrawnValues {
 
 /* The lock of nextval and setval. txn_holds_sequence knows only of the last one. */
 Status txn_lock_sequence(Ctx *ctx, Txn *txn, uint32_t sequence, TxnVerdict *verdict);
+/* Makes such a lock of one that the transaction has brought from another node. */
+void txn_keep_lock_at(Txn *txn, uint32_t at);
 bool txn_holds_sequence(const Txn *txn, uint32_t sequence);
 
 /* True if an earlier attempt of the statement drew *out at this point. */

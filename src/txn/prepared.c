@@ -566,6 +566,7 @@ Status txn_branch_decode(Ctx *ctx, TxnManager *manager, Str image, Txn **out)
         return malformed(ctx, name);
     *out = NULL;
     TRY(txn_begin(ctx, manager, &(TxnOptions){0}, out));
+    (*out)->key_changes = key_changes_unknown();
     TRY(take_state(ctx, *out, name, &header, image));
     if (loads.rest.len)
         TRY(load_image_decode(ctx, manager->storage, &loads, STR(""), (*out)->writes));

@@ -53,6 +53,15 @@ uint32_t txn_manager_blockers(TxnManager *manager, int32_t pid, int32_t *out, ui
     return manager->remote.ops->blockers(manager->remote.arg, pid, out, max);
 }
 
+Status txn_manager_find_leader(Ctx *ctx, TxnManager *manager, RelationId relation, uint32_t slot,
+                               ShardLeader *out)
+{
+    const RemoteManager *remote = &manager->remote;
+
+    *out = (ShardLeader){.is_this_node = true};
+    return remote->ops ? remote->ops->find_leader(ctx, remote->arg, relation, slot, out) : OK;
+}
+
 void txn_stamp_snapshot(Txn *txn, Snapshot *snapshot, Timestamp published_ts)
 {
     const RemoteOps *ops = txn->manager->remote.ops;
@@ -95,9 +104,26 @@ bool txn_is_distributed(const Txn *txn)
     return txn->remote.txn != NULL;
 }
 
+BranchCalls txn_count_branch_calls(const Txn *txn)
+{
+    if (!txn->remote.txn)
+        return (BranchCalls){0};
+    return txn->manager->remote.ops->count_calls(txn->remote.txn);
+}
+
 bool txn_is_spread(const Txn *txn)
 {
     return txn->remote.txn && txn->manager->remote.ops->is_spread(txn->remote.txn);
+}
+
+bool txn_needs_pool(const Txn *txn)
+{
+    return txn->remote.txn && txn->manager->remote.ops->needs_pool(txn->remote.txn);
+}
+
+TxnWaker txn_waker(const Txn *txn)
+{
+    return (TxnWaker){txn->options.wake, txn->options.wake_arg};
 }
 
 void txn_note_small_statement(Txn *txn, bool is_small)
@@ -105,14 +131,27 @@ void txn_note_small_statement(Txn *txn, bool is_small)
     txn->remote.is_small = is_small;
 }
 
-void txn_offer_waiter(Txn *txn, DurableWaiter *waiter)
+void txn_offer_waiter(Txn *txn, DurableWaiter *waiter, CommitTail **tail)
 {
+    txn->remote.tail = tail;
     txn->remote.waiter = waiter;
 }
 
 void txn_limit_remote_waits(Txn *txn, int64_t timeout_ms)
 {
     txn->remote.lock_timeout_ms = timeout_ms;
+}
+
+void txn_allow_shard_copies(Txn *txn, size_t bytes_max)
+{
+    txn->remote.copy_bytes_max = bytes_max;
+}
+
+void txn_drop_shard_copies(Txn *txn)
+{
+    txn->remote.copy_bytes_max = 0;
+    if (txn->remote.txn)
+        txn->manager->remote.ops->drop_copies(txn->remote.txn);
 }
 
 RemoteTxn *txn_remote(Txn *txn)
@@ -165,23 +204,29 @@ static bool is_batching(const Txn *txn)
     return txn->remote.batch == BATCH_QUEUES || txn->remote.batch == BATCH_TRIES;
 }
 
-TxnProfile txn_profile(const Txn *txn)
+bool txn_commits_locally(const Txn *txn)
 {
     bool validates_here = !txn->remote.is_delegated && serial_has_read_any(txn->serial, false);
 
+    return txn_has_local_writes(txn) ||
+           (txn->remote.first_write && (txn->hooks_count || validates_here));
+}
+
+TxnProfile txn_profile(const Txn *txn)
+{
     return (TxnProfile){
         .pid = txn->options.pid,
         .late_max = txn->late_max,
         .lock_timeout_ms = txn->remote.lock_timeout_ms,
+        .copy_bytes_max = txn->remote.copy_bytes_max,
         .snapshot = &txn->snapshot,
         .writes = txn->writes,
         .mark = txn->remote.mark,
         .waiter = txn->remote.waiter,
+        .tail = txn->remote.tail,
         .is_small = txn->remote.is_small,
         .is_batching = is_batching(txn),
         .only_tries = txn->remote.batch == BATCH_TRIES,
-        .commits_locally = txn_has_local_writes(txn) ||
-                           (txn->remote.first_write && (txn->hooks_count || validates_here)),
         .serial = txn->serial,
     };
 }

@@ -30,7 +30,18 @@ typedef enum RowOpKind {
     ROW_OP_REQUIRE = 11,       /* REFERENCE, but flagged if the row does not exist */
     ROW_OP_FETCH = 12,         /* locks and returns the newest version, to be overwritten */
     ROW_OP_FETCH_DURABLE = 13, /* the same, for a transaction that may write nothing */
+    /* The rest need PROTOCOL_DIRECTORY_FORMAT_6. rows/follow.c encodes the `row` of the next two.
+     */
+    ROW_OP_FOLLOW = 14,    /* locks the newest version, or tells where the row has gone */
+    ROW_OP_NOTE_MOVE = 15, /* txn_note_move */
+    ROW_OP_AWAIT = 16,     /* waits for the row's writers, and keeps no lock */
 } RowOpKind;
+
+/* A shard cannot refuse it, so it needs no reply. */
+static inline bool row_op_is_certain(RowOpKind kind)
+{
+    return kind <= ROW_OP_ERASE || kind == ROW_OP_NOTE_MOVE;
+}
 
 typedef struct RowOp {
     RowOpKind kind;
@@ -62,6 +73,29 @@ typedef struct HeldBranches {
     Str sets; /* a byte for each */
 } HeldBranches;
 
+typedef struct TxnWaker {
+    void (*wake)(void *arg); /* may be NULL */
+    void *arg;
+} TxnWaker;
+
+/* What is left of an event loop's commit across sets after its transaction has ended: once its
+   record is durable, the participants are told. */
+typedef struct CommitTail {
+    /* Frees it, unless it returns false: it must then be called again, after a wake or on the pool.
+       Without `is_durable` it tells nobody, and returns true. */
+    bool (*finish)(struct CommitTail *self, bool is_durable);
+} CommitTail;
+
+typedef struct ShardLeader {
+    uint32_t node; /* 0: none that this node can reach, or there is no cluster */
+    bool is_this_node;
+} ShardLeader;
+
+/* The calls that a transaction has made to the sets that its node leads, and to the others. */
+typedef struct BranchCalls {
+    uint32_t local_count, remote_count;
+} BranchCalls;
+
 typedef struct RemoteOps {
     RemoteReadOps reads;
     const struct DelegationOps *delegation;
@@ -69,8 +103,15 @@ typedef struct RemoteOps {
     /* Aborts what is not committed. */
     void (*end)(RemoteTxn *remote);
     bool (*is_spread)(const RemoteTxn *remote);
+    bool (*needs_pool)(const RemoteTxn *remote);
+    BranchCalls (*count_calls)(const RemoteTxn *remote);
+    void (*drop_copies)(RemoteTxn *remote);
     /* *flag is the `exists` or `skipped` of txn.h. The verdict is never TXN_WAIT. */
     Status (*row)(Ctx *ctx, RemoteTxn *remote, const RowOp *op, bool *flag, TxnVerdict *verdict);
+    /* Sends a ROW_OP_FOLLOW. *answer lies in `scope`; it is empty if the row is as it was read. */
+    Status (*follow)(Ctx *ctx, RemoteTxn *remote, const RowOp *op, Scope *scope, Str *answer);
+    /* Whether all nodes know that operation. The answer stays the same for a RemoteTxn. */
+    bool (*can_follow)(const RemoteTxn *remote);
     /* Sends the batch, or with `discards` forgets it. *is_clean false: an assumption was wrong. */
     Status (*flush)(Ctx *ctx, RemoteTxn *remote, bool discards, bool *is_clean);
     /* txn_check_late_writes in each branch, once it has the commits up to `ts`. */
@@ -90,6 +131,9 @@ typedef struct RemoteOps {
     void (*release)(RemoteTxn *remote, const HeldBranches *branches);
     /* As lock_blockers, for a session that waits in a shard. */
     uint32_t (*blockers)(void *arg, int32_t pid, int32_t *out, uint32_t max);
+    Status (*find_leader)(Ctx *ctx, void *arg, RelationId relation, uint32_t slot,
+                          ShardLeader *out);
+    const struct RemoteMonitorOps *monitor;
     /* See journal/journal.h. */
     Status (*journal)(Ctx *ctx, RemoteTxn *remote, const KeyPlace *near, const RowOp *op);
     uint64_t (*trim_journals)(void *arg, Timestamp floor_ts);
@@ -111,6 +155,9 @@ Timestamp txn_manager_cluster_ts(TxnManager *manager);
 Status txn_manager_erase_sets(Ctx *ctx, TxnManager *manager, Timestamp *ts, StrBuf *sets);
 /* The sessions that block this one, here or in a shard. */
 uint32_t txn_manager_blockers(TxnManager *manager, int32_t pid, int32_t *out, uint32_t max);
+/* The node that leads a slot of a sharded relation, or all of any other. It does not block. */
+Status txn_manager_find_leader(Ctx *ctx, TxnManager *manager, RelationId relation, uint32_t slot,
+                               ShardLeader *out);
 
 // --- for the layers above -----------------------------------------------------------------------
 
@@ -120,16 +167,26 @@ bool txn_can_shard(const Txn *txn);
 bool txn_is_distributed(const Txn *txn);
 /* It has a branch on another node, so ending it or rolling back waits for the network. */
 bool txn_is_spread(const Txn *txn);
+BranchCalls txn_count_branch_calls(const Txn *txn);
+/* It is spread, and an event loop cannot even run its small statements or its commit. */
+bool txn_needs_pool(const Txn *txn);
+TxnWaker txn_waker(const Txn *txn);
 /* The statement reads so few rows that a fragment does not pay for a shard of this node. */
 void txn_note_small_statement(Txn *txn, bool is_small);
 /* Lets txn_try_commit run on an event loop. If it sets the waiter's `ts`, the commit is not durable
-   until the waiter is woken. After STATUS_TO_POOL the transaction is still there. */
-void txn_offer_waiter(Txn *txn, DurableWaiter *waiter);
+   until the waiter is woken. It may also set *tail. After STATUS_TO_POOL the transaction is still
+   there. */
+void txn_offer_waiter(Txn *txn, DurableWaiter *waiter, CommitTail **tail);
 Status txn_shard_command(Ctx *ctx, Txn *txn, const ShardCommand *command);
 /* Moves a copy of the statement's snapshot to the newest commit; pin its view afterwards. */
 void txn_advance_snapshot(Txn *txn, Snapshot *snapshot);
 /* Limits each lock wait in a shard; 0: no limit. */
 void txn_limit_remote_waits(Txn *txn, int64_t timeout_ms);
+
+/* Shards that the statement probes often may be copied to this node, up to so many bytes. */
+void txn_allow_shard_copies(Txn *txn, size_t bytes_max);
+/* Frees them and allows no more. No other thread may be reading. */
+void txn_drop_shard_copies(Txn *txn);
 
 /* The READ COMMITTED statement reads one row by key and then locks it, so a `fetch` without a key
    can do both in one round trip. Kind 0: no such statement runs. */
@@ -154,16 +211,19 @@ typedef struct TxnProfile {
     int32_t pid;
     uint64_t late_max;
     int64_t lock_timeout_ms;
+    size_t copy_bytes_max;
     const Snapshot *snapshot;
     const WriteSet *writes;
     const struct SerialReads *serial; /* NULL: its reads need no validation */
     WriteMark mark;                   /* of the operation at hand */
     DurableWaiter *waiter;
+    CommitTail **tail;
     bool is_batching, is_small;
-    bool only_tries;      /* its batch waits for no lock */
-    bool commits_locally; /* it cannot commit in one shard alone */
+    bool only_tries; /* its batch waits for no lock */
 } TxnProfile;
 TxnProfile txn_profile(const Txn *txn);
+/* It cannot commit in one shard alone. */
+bool txn_commits_locally(const Txn *txn);
 
 /* Started on first use; any thread. */
 RemoteTxn *txn_remote(Txn *txn);

@@ -53,7 +53,7 @@ bool txn_pin_snapshot(Txn *txn, Timestamp *read_ts)
 
 bool txn_commit_blocks(const Txn *txn)
 {
-    return txn_is_spread(txn) ||
+    return txn_needs_pool(txn) ||
            (txn->manager->remote.has_shards && txn_concerns_delegations(txn)) ||
            (txn->writes && storage_commit_blocks(txn->manager->storage, txn->writes));
 }

@@ -42,9 +42,11 @@ typedef struct RemoteState {
     _Atomic(RemoteTxn *) txn;
     WriteMark mark, first_write;
     int64_t lock_timeout_ms;
+    size_t copy_bytes_max; /* see txn_allow_shard_copies */
     RowOp expected;        /* see txn_expect_row; kind 0: none */
     DurableWaiter *waiter; /* see txn_offer_waiter */
-    Timestamp arrived_ts;  /* of the one snapshot that it has brought along; 0: none */
+    CommitTail **tail;
+    Timestamp arrived_ts; /* of the one snapshot that it has brought along; 0: none */
     uint32_t move_target;
     bool may_retry_instead;       /* of that move */
     CatalogChange catalog_change; /* the greatest so far; savepoints do not lower it */

@@ -12,7 +12,7 @@
 
 /* The file's contents. */
 static const volatile struct {
-    int64_t wall_offset_s;
+    int64_t wall_offset_ns;
     int64_t frozen_boot_ns; /* 0: it runs */
 } * clocks;
 
@@ -33,8 +33,11 @@ __attribute__((visibility("default"))) int clock_gettime(clockid_t clock, struct
 {
     int result = (int)syscall(SYS_clock_gettime, clock, now);
 
-    if (clock == CLOCK_REALTIME && clocks)
-        now->tv_sec += clocks->wall_offset_s;
+    if (clock == CLOCK_REALTIME && clocks) {
+        int64_t ns = now->tv_sec * 1000000000 + now->tv_nsec + clocks->wall_offset_ns;
+
+        *now = (struct timespec){ns / 1000000000, ns % 1000000000};
+    }
     int64_t frozen_ns = clock == CLOCK_BOOTTIME && clocks ? clocks->frozen_boot_ns : 0;
     if (frozen_ns)
         *now = (struct timespec){frozen_ns / 1000000000, frozen_ns % 1000000000};

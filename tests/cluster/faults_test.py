@@ -140,7 +140,10 @@ def run(cluster, arguments):
     nemesis = Nemesis(cluster, arguments.seed)
     work = Workloads(cluster, arguments.seed)
     work.start()
+    deadline = time.monotonic() + arguments.seconds
     for number in range(arguments.faults):
+        if time.monotonic() > deadline:
+            break
         first = number < len(faults)
         name = faults[number] if first else nemesis.random.choice(faults)
         place = 0 if first else nemesis.random.choice((0, 0, 0, 1, 2, 3))
@@ -158,8 +161,9 @@ def run(cluster, arguments):
             node.ready()
         cluster.settle(lag=500)
         if arguments.sharded:  # or the next fault could take a set's second replica
-            text = ("SELECT bool_and(state <> 'reconfiguring' AND replicas @> "
-                    f"'{{{','.join(node.id() for node in cluster.nodes[:3])}}}') FROM dbaspot.shards")
+            ids = f"'{{{','.join(node.id() for node in cluster.nodes[:3])}}}'"
+            text = (f"SELECT bool_and(state <> 'reconfiguring' AND replicas @> {ids}) AND NOT EXISTS "
+                    f"(SELECT FROM dbaspot.sets WHERE is_commit_log AND NOT healthy_replicas @> {ids}) FROM dbaspot.shards")
             wait_for(lambda t=text: cluster.leader().local(t) == [["t"]], "the repair of the sets")
     print(work.finish())
     if arguments.sharded:
@@ -182,6 +186,7 @@ def main():
     parser.add_argument("program", type=os.path.abspath)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30) if soak else 1)
     parser.add_argument("--faults", type=int, default=50 if soak else len(FAULTS))
+    parser.add_argument("--seconds", type=float, default=float("inf"), help="start no fault after this time")
     parser.add_argument("--only")
     parser.add_argument("--sharded", action="store_true")
     enter_namespaces()

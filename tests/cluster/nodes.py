@@ -3,13 +3,16 @@
 ports across restarts and a packet filter can tell the nodes apart."""
 
 import contextlib
+import errno
 import http.client
 import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import sys
@@ -31,7 +34,7 @@ UNREACHABLE = (OSError, EOFError, Failed)
 # For tests that expect no election but their own. By default, a leader that is not scheduled for 0.8 s is replaced, and its
 # transactions fail. A killed leader is still replaced at once, since its host refuses connections.
 STEADY = ("--cluster-election-timeout", "5s")
-# For a minute after a follower has coordinated a transaction, the cluster and each set log ten empty commits a second, so all
+# For a minute after a follower has coordinated a transaction, the cluster and each set log three empty commits a second, so all
 # lags may never be 0 at once. A node that stays within a few of those for long enough has applied all that came before.
 TICKS_BEHIND_MAX, TICKING_SECONDS = 5, 3
 # SHARDING=placed,follower varies the tests that shard every new table. With "placed" each database goes to one set.
@@ -50,6 +53,18 @@ def enter_namespaces():
         os.environ.update(IN_NAMESPACES="1", PATH=os.environ["PATH"] + ":/usr/sbin")
         os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--mount", *sys.argv])
     command("ip", "link", "set", "lo", "up")
+
+
+def claim_network():
+    """A loopback network that no other cluster uses, and the socket that keeps it so while it is open."""
+    chance = random.SystemRandom()
+    while True:
+        network = f"127.{chance.randrange(1, 255)}.{chance.randrange(256)}"
+        try:
+            return network, socket.create_server((f"{network}.254", CLIENT_PORT - 1))
+        except OSError as error:
+            if error.errno != errno.EADDRINUSE:
+                raise
 
 
 class Node:
@@ -89,7 +104,7 @@ class Node:
 
     def shift_clock(self, seconds):
         with open(self.environment["CLOCK_OFFSET_FILE"], "r+b") as file:
-            file.write(struct.pack("<q", seconds))
+            file.write(struct.pack("<q", round(seconds * 1e9)))
 
     def freeze_boot_clock(self):
         """As in a virtual machine that is frozen, and whose wall clock alone is corrected afterwards."""
@@ -163,6 +178,9 @@ class Node:
         rows = self.local("SELECT kind, message FROM dbaspot.problems WHERE kind NOT IN ('disk_low', 'backup_missing', 'detached')")
         return [["no_answer", ""]] if rows is None else rows
 
+    def metric(self, name):
+        return int(re.search(rf"^dbaspot_{name} (\d+)$", self.get("/metrics")[1], re.M)[1])
+
     def get(self, path):
         """The status and the body; 0 while it does not answer."""
         connection = http.client.HTTPConnection(self.http, timeout=30)
@@ -199,8 +217,7 @@ class Cluster:
         self.program = program
         self.size = size
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="dbaspot-cluster-", dir=directory))
-        chance = random.SystemRandom()
-        self.network = f"127.{chance.randrange(1, 255)}.{chance.randrange(256)}"
+        self.network, self.claim = claim_network()
         self.flags = ("--cluster-secret-file", self.secret("secret"), *flags)
         if os.environ.get("IN_STORE"):  # its followers then rebase every few seconds
             self.flags += ("--object-store", self.directory / "store", *wire.STORE_FLAGS)
@@ -277,6 +294,11 @@ class Cluster:
             print(self.run("cluster", "status", self.nodes[0].url).stdout)
             raise
 
+    def await_logs(self, count=3):
+        """Until so many nodes lead a commit log, and all nodes know that."""
+        text = "SELECT count(DISTINCT leader) FROM dbaspot.sets WHERE is_commit_log AND state = 'healthy'"
+        wait_for(lambda: all(node.local(text) == [[str(count)]] for node in self.nodes), "commit logs", 90)
+
     def stop(self):
         """Followers first, so that nobody new leads and commits."""
         for node in reversed(self.roles()):
@@ -287,7 +309,7 @@ class Cluster:
         """Of stopped nodes: `dbaspot check` finds no problem, and the same checksum."""
         results = [self.run("check", node.data, *flags) for node in nodes]
         reports = {result.stdout.split("set ")[0] + result.stderr for result in results}
-        sets = {line for result in results for line in result.stdout.splitlines() if line.startswith("set ")}
+        sets = {line for result in results for line in result.stdout.splitlines() if line.startswith("set ") and "checksum" in line}
         expect(len(sets) == len({line.split(":")[0] for line in sets}), f"the replicas of a set differ: {sets}")
         expect(all(result.returncode == 0 for result in results) and len(reports) == 1 and
                "checksum" in results[0].stdout, f"the replicas differ: {reports}")
@@ -311,6 +333,7 @@ class Cluster:
             if failed and node.process:
                 print(f"--- {node} ({node.process.returncode})\n{log_tail(node.text(), 4000)}")
         shutil.rmtree(self.directory, ignore_errors=True)
+        self.claim.close()
 
     def __exit__(self, kind, value, trace):
         failed = True

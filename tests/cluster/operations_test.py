@@ -252,13 +252,17 @@ class Operator:
         return not kinds and not self.cut and not self.lost and self.is_whole()
 
     def repair(self, reporter):
-        """Only sets of one replica may be lost, since can-stop has vouched for the others."""
+        """Only sets of one replica may be lost, since can-stop has vouched for the others. While such a set
+        moves it has two voters, and loses its quorum with either."""
         present = ",".join(self.id_of(node) or "0" for node in self.running())
         if all(self.ids[node] for node in self.running()) and len(self.running()) + len(self.lost) == len(self.cluster.nodes):
-            for row in reporter.local("SELECT id FROM dbaspot.sets WHERE state IN ('unavailable', 'repairing') AND leader IS NULL "
-                                      f"AND wanted_replicas = 1 AND NOT replicas && '{{{present}}}'") or []:
+            for row in reporter.local(f"SELECT id, replicas && '{{{present}}}' FROM dbaspot.sets "
+                                      "WHERE state IN ('unavailable', 'repairing') AND leader IS NULL AND wanted_replicas = 1 "
+                                      f"AND NOT (replicas && '{{{present}}}' AND replicas <@ '{{{present}}}')") or []:
                 print(f"  repair of set {row[0]}", flush=True)
-                if "no backup" in self.tool("cluster", "repair", row[0], "--force", "--from", "backup").stderr:
+                if row[1] == "t":
+                    self.tool("cluster", "repair", row[0], "--force", "--from", "replica")
+                elif "no backup" in self.tool("cluster", "repair", row[0], "--force", "--from", "backup").stderr:
                     self.tool("cluster", "repair", row[0], "--force", "--from", "nothing")
 
     def is_whole(self):

@@ -259,6 +259,7 @@ def test_a_cluster_outlives_an_outage(site):
                 wait_for(lambda node=node: node.local("SELECT count(*) > 2 FROM dbaspot.encryption_keys") == [["t"]], "the sets")
                 expect(node.rows("SELECT count(*) FROM t") == [["100"]], "rows are missing")
             vault.set_down(False)
+            cluster.await_logs()
             vault.call("transit/keys/cluster/rotate", {})
             for node in cluster.nodes:
                 def rotated(node=node):

@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import threading
+import time
 from pathlib import Path
 
 import support
@@ -216,6 +217,30 @@ def test_no_replica_keeps_the_old_master_key(site):
             node.start()
         cluster.await_health()
         expect(cluster.leader().rows("SELECT count(*) FROM t") == [["2"]], "rows are missing")
+
+
+@case
+def test_a_rotation_waits_for_a_growing_copy(site):
+    use_masters(site, key_file(site.root / "first"))
+    with Cluster(site.program, 1, (*STEADY, *site.key)) as cluster:
+        node = cluster.leader()
+        copy = Path(node.data, "raft/incoming")
+        copy.mkdir()
+        shutil.copy(Path(node.data, "key"), copy)
+
+        def receive():
+            for piece in range(26):  # for longer than a rotation waits for a closed replica
+                (copy / str(piece)).write_bytes(os.urandom(8192))
+                time.sleep(0.5)
+            shutil.rmtree(copy)
+
+        receiver = threading.Thread(target=receive)
+        receiver.start()
+        try:
+            expect(node.rows("SELECT dbaspot_rotate_data_key()") == [["t"]], "the rotation is incomplete")
+            expect(not (copy / "key").exists(), "the rotation has not waited")
+        finally:
+            receiver.join()
 
 
 support.wire.main()

@@ -99,6 +99,7 @@ def test_a_converted_sharded_cluster_shows_nothing(site):
         site.run("backup", cluster.leader().url, "--to", site.dest)
         wait_for(lambda: cluster.leader().rows("SELECT bool_and(cardinality(replicas) = 3) FROM dbaspot.sets") == [["t"]],
                  "the replicas on the new node")
+        cluster.await_logs()
         cluster.await_health()  # a later snapshot would bring its sender's data key
         seen = files_below(cluster.directory)
         keys = support.data_keys(cluster.directory, master)

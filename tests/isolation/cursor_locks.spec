@@ -51,17 +51,6 @@ repeatable read, serializable
     a4 ERROR 40001
     ac ROLLBACK
     check 6
-sharded read committed
-    a1 DECLARE CURSOR
-    a3 1 -
-    b2 UPDATE 1
-    b3 UPDATE 1
-    b4 DELETE 1
-    b5 INSERT 0 1
-    bc COMMIT
-    a4 ERROR 40001
-    ac ROLLBACK
-    check 6
 
 run a2 a3 b3 a4 bc ac
 read committed
@@ -100,13 +89,6 @@ read committed
     ac COMMIT
     check 5
 repeatable read, serializable
-    a2 DECLARE CURSOR
-    b4 DELETE 1
-    bc COMMIT
-    a4 ERROR 40001
-    ac ROLLBACK
-    check 5
-sharded read committed
     a2 DECLARE CURSOR
     b4 DELETE 1
     bc COMMIT

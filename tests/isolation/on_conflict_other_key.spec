@@ -22,14 +22,6 @@ read committed, repeatable read, serializable
     b1 ERROR 23505
     bc ROLLBACK
     check 1 one 1 10 | 2 two 7 20
-sharded read committed, repeatable read, serializable
-    a1 INSERT 0 1
-    b1 waits
-    a2 ERROR 40P01
-    b1 1 eins 7 100
-    ac ROLLBACK
-    bc COMMIT
-    check 1 eins 7 100
 
 run a1 b1 a2 ar bc
 read committed, repeatable read, serializable
@@ -38,14 +30,6 @@ read committed, repeatable read, serializable
     a2 INSERT 0 1
     ar ROLLBACK
     b1 1 eins 7 100
-    bc COMMIT
-    check 1 eins 7 100
-sharded read committed, repeatable read, serializable
-    a1 INSERT 0 1
-    b1 waits
-    a2 ERROR 40P01
-    b1 1 eins 7 100
-    ar ROLLBACK
     bc COMMIT
     check 1 eins 7 100
 
@@ -58,14 +42,6 @@ read committed, repeatable read, serializable
     b2 ERROR 23505
     bc ROLLBACK
     check 1 one 1 10 | 2 two 7 20
-sharded read committed, repeatable read, serializable
-    a1 INSERT 0 1
-    b2 waits
-    a2 ERROR 40P01
-    b2 INSERT 0 1
-    ac ROLLBACK
-    bc COMMIT
-    check 3 one 7 100
 
 run a1 b2 a2 ar bc
 read committed, repeatable read, serializable
@@ -74,13 +50,5 @@ read committed, repeatable read, serializable
     a2 INSERT 0 1
     ar ROLLBACK
     b2 INSERT 0 1
-    bc COMMIT
-    check 3 one 7 100
-sharded read committed, repeatable read, serializable
-    a1 INSERT 0 1
-    b2 waits
-    a2 ERROR 40P01
-    b2 INSERT 0 1
-    ar ROLLBACK
     bc COMMIT
     check 3 one 7 100

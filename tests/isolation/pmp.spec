@@ -66,14 +66,6 @@ optimistic serializable
     b3 ERROR 40001
     bc ROLLBACK
     check 1 20 | 2 30
-sharded read committed
-    a3 UPDATE 2
-    b2 waits
-    ac COMMIT
-    b2 DELETE 1
-    b3 no rows
-    bc COMMIT
-    check 2 30
 sharded serializable
     a3 UPDATE 2
     b2 DELETE 1
@@ -117,15 +109,6 @@ optimistic serializable
     b3 ERROR 40001
     bc ROLLBACK
     check 1 20 | 2 30
-sharded read committed
-    a3 UPDATE 2
-    b3 2 20
-    b2 waits
-    ac COMMIT
-    b2 DELETE 1
-    b3 no rows
-    bc COMMIT
-    check 2 30
 sharded serializable
     a3 UPDATE 2
     b3 2 20
@@ -174,16 +157,6 @@ optimistic serializable
     b3 ERROR 40001
     bc ROLLBACK
     check 1 20 | 2 30
-sharded read committed
-    c1 CREATE VIEW
-    a3 UPDATE 2
-    b3 2 20
-    b2 waits
-    ac COMMIT
-    b2 DELETE 1
-    b3 no rows
-    bc COMMIT
-    check 2 30
 sharded serializable
     c1 CREATE VIEW
     a3 UPDATE 2

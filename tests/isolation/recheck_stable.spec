@@ -35,13 +35,6 @@ optimistic repeatable read, serializable
     ac COMMIT
     bc ERROR 40001
     check 1 11 | 2 21
-sharded read committed
-    a1 UPDATE 2
-    b1 waits
-    ac COMMIT
-    b1 32 21
-    bc COMMIT
-    check 1 32 | 2 21
 
 run a1 b2 ac bc
 read committed
@@ -86,10 +79,3 @@ optimistic repeatable read, serializable
     ac COMMIT
     bc ERROR 40001
     check 1 11 | 2 21
-sharded read committed
-    a1 UPDATE 2
-    b3 waits
-    ac COMMIT
-    b3 12 21
-    bc COMMIT
-    check 1 12 | 2 21

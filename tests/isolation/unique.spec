@@ -112,11 +112,12 @@ read committed, repeatable read, serializable
     b4 INSERT 0 1
     bc COMMIT
     check 1 uno 10 | 4 one 41
-sharded repeatable read, serializable
+sharded serializable
     a3 UPDATE 1
-    b4 ERROR 23505
+    b4 waits
     ac COMMIT
-    bc ROLLBACK
+    b4 INSERT 0 1
+    bc ERROR 40001
     check 1 uno 10
 
 run a3 b4 ar bc
@@ -125,12 +126,6 @@ read committed, repeatable read, serializable
     b4 waits
     ar ROLLBACK
     b4 ERROR 23505
-    bc ROLLBACK
-    check 1 one 10
-sharded repeatable read, serializable
-    a3 UPDATE 1
-    b4 ERROR 23505
-    ar ROLLBACK
     bc ROLLBACK
     check 1 one 10
 

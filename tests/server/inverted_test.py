@@ -218,6 +218,42 @@ def test_an_update_defers_the_terms_that_a_row_loses(program):
         expect(count_writes(server, client, "VACUUM (ONLY_INDEXES) t") == 0, "an optimistic update has left a record")
 
 
+def test_cleaning_removes_exactly_the_lost_entries(program):
+    """Several steps, in which a row may have records of both kinds, and two columns have the same terms."""
+    chance = random.Random(3)
+    words = ["", "\\\\x00", "\\\\x0000", "\\\\x00ff", "a", "ab", *(f"w{i}" for i in range(30))]
+
+    def new_row():
+        return [set(chance.sample(words, chance.choice((0, 3, 12)))) for _ in range(2)]
+
+    def literal(column):
+        return "'{" + ",".join(f'"{word}"' for word in column) + "}'::bytea[]"
+
+    def values(keys):
+        return "VALUES " + ", ".join(f"('row-key-{key}', {literal(rows[key][0])}, {literal(rows[key][1])})" for key in keys)
+
+    with Server(program, *MANUAL) as server, Client(server) as client:
+        client.rows("CREATE TABLE t (k text PRIMARY KEY, a bytea[], b bytea[]); CREATE INDEX by_word ON t USING gin (a, b)")
+        rows = {key: new_row() for key in range(3000)}
+        client.rows(f"INSERT INTO t {values(rows)}")
+        client.rows("VACUUM")
+        for _ in range(2):
+            gone = chance.sample(sorted(rows), 1200)
+            client.rows(f"DELETE FROM t WHERE substr(k, 9)::int = ANY (ARRAY{gone})")
+            rows = {key: row for key, row in rows.items() if key not in gone} | {key: new_row() for key in gone[:800]}
+            client.rows(f"INSERT INTO t {values(gone[:800])}")
+            changed = chance.sample(sorted(rows), 1200)
+            rows |= {key: new_row() for key in changed}
+            client.rows(f"UPDATE t SET a = new.a, b = new.b FROM ({values(changed)}) new (k, a, b) WHERE t.k = new.k")
+        for statement in "VACUUM (ONLY_INDEXES) t", "VACUUM t", "SELECT":
+            verify(client, "by_word")
+            for word in words[:8]:
+                found = client.value(f"""SELECT count(*) FROM t WHERE b @> '{{"{word}"}}'""")
+                expect(int(found) == sum(word in row[1] for row in rows.values()), f"wrong rows for {word}")
+            client.rows(statement)
+        expect(count_writes(server, client, "VACUUM (ONLY_INDEXES) t") == 0, "something was left")
+
+
 def test_a_check_counts_a_stale_entry_once(program):
     """Each row is in several records, and those are too large to be held at once."""
     with Server(program, *MANUAL) as server, Client(server) as client:

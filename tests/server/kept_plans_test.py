@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Which changes of the catalog make a session plan again. A literal 'now' shows when a plan was made.
+In PL/pgSQL it shows only the plans that follow a new definition.
 
     tests/server/kept_plans_test.py DBASPOT [TEST...]
 """
@@ -19,8 +20,8 @@ SCHEMA = """
     CREATE FUNCTION by_key() RETURNS timestamptz LANGUAGE plpgsql AS $$
         DECLARE made timestamptz;
         BEGIN UPDATE item SET n = n WHERE id = 1 RETURNING 'now'::timestamptz INTO made; RETURN made; END $$;
-    CREATE FUNCTION by_scan() RETURNS timestamptz LANGUAGE plpgsql AS $$
-        BEGIN RETURN (SELECT 'now'::timestamptz FROM item WHERE n = 2); END $$"""
+    CREATE FUNCTION by_scan() RETURNS timestamptz LANGUAGE sql AS $$
+        SELECT 1; SELECT 'now'::timestamptz FROM item WHERE n = 2 $$"""
 STATEMENTS = {
     "point": "SELECT 'now'::timestamptz FROM item WHERE id = 1",
     "scan": "SELECT 'now'::timestamptz FROM item WHERE n = 2",

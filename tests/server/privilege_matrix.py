@@ -304,6 +304,7 @@ OWN_STATEMENTS = {
     "SELECT dbaspot.set_authentication_rules(NULL)": set(),
     "SELECT FROM dbaspot.devices LIMIT 1": {"analyst"},
     "SELECT dbaspot_cluster_node()": {*ROLES, "read-only"},
+    "SELECT dbaspot_shard_node(NULL, 1)": {*ROLES, "read-only"},
     **dict.fromkeys(each("SELECT count(*) FROM dbaspot.{}", "sets", "problems"), {*ROLES, "read-only"}),
     **dict.fromkeys(each("SELECT count(*) FROM dbaspot.{}", "events", "set_contents", "server_log"), {"analyst"}),
     "SELECT dbaspot_cluster_repair(1, 'declare-lost', '')": set(),

@@ -77,6 +77,29 @@ STATEMENTS = {
                               f"SET k = excluded.k, v = plain.k RETURNING *; {TOTALS}",
     "upsert into partitions": f"INSERT INTO parted SELECT g / 2 + g % 5 / 4, g FROM generate_series({ROWS // 2}, {ROWS * 3 // 2}) g "
                               "ON CONFLICT (a, b) DO UPDATE SET a = -parted.a RETURNING *",
+    "insert keys twice": f"INSERT INTO plain SELECT {ROWS - 100} + g / 3, g FROM {SERIES} ON CONFLICT DO NOTHING RETURNING *; {TOTALS}",
+    "insert either key twice": "ALTER TABLE plain ADD UNIQUE (u); "
+                               f"INSERT INTO plain SELECT {ROWS - 100} + g / 2, nullif(g * 7 % 1900 - 200, 5) FROM {SERIES} "
+                               f"ON CONFLICT DO NOTHING RETURNING *; {TOTALS}",
+    "upsert keys twice": f"INSERT INTO plain SELECT 1 + g / 3, g FROM {SERIES} ON CONFLICT (k) DO UPDATE SET v = excluded.u "
+                         f"WHERE excluded.u % 6 = 2 RETURNING *; {TOTALS}",
+    "upsert a key that has moved away": f"INSERT INTO plain SELECT CASE g WHEN 1000 THEN 7 ELSE g END, g FROM {SERIES} "
+                                        f"ON CONFLICT (k) DO UPDATE SET k = -plain.k RETURNING *; {TOTALS}",
+    "upsert with all kinds of indexes": f"INSERT INTO parent SELECT 7 * g, g, g, ARRAY[-g], 'U' || g FROM {SERIES} ON CONFLICT (k) DO UPDATE "
+                                        f"SET tags = excluded.tags, t = excluded.t RETURNING *; SET LOCAL enable_seqscan = off; "
+                                        "SELECT k FROM parent WHERE tags && '{-5, -2999, 35}' ORDER BY k; "
+                                        "SELECT k FROM parent WHERE lower(t) = ANY ('{u9, u2999, t63}') AND n > 5 ORDER BY k",
+    "upsert by a partial key": "CREATE UNIQUE INDEX ON plain ((-u)) WHERE k % 2 = 0; "
+                               f"INSERT INTO plain SELECT {ROWS} + g, -g - g / 1000 * 2 FROM {SERIES} ON CONFLICT ((-u)) WHERE k % 2 = 0 "
+                               f"DO UPDATE SET v = excluded.k RETURNING *; {TOTALS}",
+    "insert by a partial key": "CREATE UNIQUE INDEX ON plain (u) WHERE k % 2 = 0; "
+                               f"INSERT INTO plain SELECT {ROWS} + g, 1000 - g / 2 * 2 FROM {SERIES} ON CONFLICT DO NOTHING RETURNING *; {TOTALS}",
+    "skip rows without an entry": "CREATE INDEX ON plain ((1000 / u)); "
+                                  f"INSERT INTO plain SELECT 2 * g, (2 * g > {ROWS})::int FROM {SERIES} ON CONFLICT (k) DO NOTHING; {TOTALS}",
+    "upsert beside an exclusion constraint": f"INSERT INTO periods {PERIODS} WHERE g % 2 = 0; "
+                                             "INSERT INTO periods SELECT g, int4range(g + 1 - g % 2, g + 2 - g % 2) "
+                                             "FROM generate_series(1, 800) g ON CONFLICT (k) DO NOTHING RETURNING *",
+    "lock below a limit": f"SELECT k FROM plain WHERE k % 7 > 0 ORDER BY k OFFSET 5 LIMIT {ROWS // 2} FOR UPDATE SKIP LOCKED",
     "lock": "SELECT k FROM plain ORDER BY k FOR UPDATE",
     "lock after a write": "UPDATE plain SET v = 1 WHERE k = 5; SELECT k, v FROM plain ORDER BY k FOR SHARE NOWAIT",
     "lock a join": "SELECT k, id FROM plain LEFT JOIN by_u USING (u) JOIN watched USING (k) ORDER BY k FOR UPDATE OF plain, watched",
@@ -117,6 +140,12 @@ REFUSED = {  # by a row in the middle of a batch
     "overlapping periods": (f"INSERT INTO periods {PERIODS}; INSERT INTO periods SELECT -g, int4range(700 - g, 701 - g) * "
                             "CASE g WHEN 40 THEN int4range(0, 700) ELSE 'empty' END FROM generate_series(1, 100) g", "23P01"),
     "a row met twice": ("INSERT INTO plain SELECT g % 40 FROM generate_series(1, 41) g ON CONFLICT (k) DO UPDATE SET v = 1", "21000"),
+    "a row met after its update": (f"INSERT INTO plain SELECT 1 + g / 2, g FROM {SERIES} ON CONFLICT (k) DO UPDATE SET v = 1 "
+                                   "WHERE excluded.u = 900", "21000"),
+    "a new key twice": (f"INSERT INTO plain SELECT -least(g, {ROWS - 1}) FROM {SERIES} ON CONFLICT (k) DO UPDATE SET v = 1", "21000"),
+    "an entry that fails": (f"CREATE INDEX ON plain ((1000 / u)); INSERT INTO plain SELECT -g, g - 1500 FROM {SERIES} ON CONFLICT DO NOTHING", "22012"),
+    "a taken key beside a NULL": ("ALTER TABLE plain ADD UNIQUE (u); UPDATE plain SET u = NULL WHERE k < 9; "
+                                  "INSERT INTO plain SELECT generate_series(1, 8) ON CONFLICT (u) DO UPDATE SET v = 1", "23505"),
     "a duplicate": ("UPDATE plain SET u = -2000 WHERE k = 2001; ALTER TABLE plain ADD UNIQUE (u) DEFERRABLE", "23505"),
 }
 
@@ -199,6 +228,31 @@ def meet_another_transaction(cluster):
                 client.rows("ROLLBACK")
 
 
+def count_calls_around_a_locked_row(cluster):
+    """The rows before and behind it still travel in batches. Below a LIMIT, no more are locked than on one server."""
+    calls = {}
+    with cluster.leader().connect() as client, cluster.leader().connect() as other:
+        def count_locked():
+            return ROWS - int(other.value("SELECT count(*) FROM (SELECT FROM plain FOR UPDATE SKIP LOCKED) free"))
+        upsert = f"INSERT INTO plain SELECT g FROM {SERIES} ON CONFLICT (k) DO UPDATE SET v = plain.v RETURNING v"
+        for turn, text in enumerate((upsert, "SELECT v FROM plain FOR UPDATE", "UPDATE plain SET v = v RETURNING v"), 1):
+            other.rows("BEGIN; UPDATE plain SET v = v + 1 WHERE k = 1234")
+            before = cluster.row_calls()
+            answer = BACKGROUND.submit(client.rows, f"BEGIN; {text}")
+            wait_for(lambda: other.value(f"SELECT pg_blocking_pids({client.pid})") == f"{{{other.pid}}}", text)
+            other.rows("COMMIT")
+            expect_equal(sorted(answer.result()), [["0"]] * (ROWS - 1) + [[str(turn)]])
+            calls[f"{text[:6]} around a locked row"] = cluster.row_calls() - before
+            client.rows("ROLLBACK")
+        locked = "SELECT k FROM plain ORDER BY k FOR UPDATE"
+        for text, count in ((f"{locked} OFFSET 7 LIMIT 100", 107), (f"SELECT FROM ({locked} LIMIT 100) a WHERE k % 2 = 0 LIMIT 10", 20),
+                            (f"SELECT generate_series(k, k + 9) FROM ({locked} LIMIT 100) a LIMIT 30", 3)):
+            client.rows(f"BEGIN; {text}")
+            expect_equal([text, count_locked()], [text, count])
+            client.rows("ROLLBACK")
+    return calls
+
+
 def test_rows_travel_in_batches(program):
     with ShardedCluster(program, 0, (*STEADY, "--version-retention", "10min")) as cluster:
         for _ in range(3):
@@ -208,6 +262,7 @@ def test_rows_travel_in_batches(program):
         read_on_a_follower_and_in_the_past(cluster)
         cancel_a_long_join(cluster)
         meet_another_transaction(cluster)
+        calls |= count_calls_around_a_locked_row(cluster)
     expect(calls["keys, fetched"] > 0, "no call was counted")
     expect_equal({name: count for name, count in calls.items() if count > CALLS_MAX}, {})
 

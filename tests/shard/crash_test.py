@@ -104,11 +104,12 @@ def test_commits_are_atomic(program):
         for turn, step in enumerate(COMMIT_STEPS):
             for victim in victims(turn):
                 crash_commit(cluster, keys, step, victim)
-        for step in ANCHORED_STEPS[:None if os.environ.get("SOAK") else 3]:
-            crash_delegated_commit(cluster, step, True)
-        cluster.rows("CREATE TABLE other_policy () WITH (replicas = 5)")
-        for step in DELEGATED_STEPS[:None if os.environ.get("SOAK") else 1]:
-            crash_delegated_commit(cluster, step, False)
+        with cluster.without_logs():
+            for step in ANCHORED_STEPS[:None if os.environ.get("SOAK") else 3]:
+                crash_delegated_commit(cluster, step, True)
+            cluster.rows("CREATE TABLE other_policy () WITH (replicas = 5)")
+            for step in DELEGATED_STEPS[:None if os.environ.get("SOAK") else 1]:
+                crash_delegated_commit(cluster, step, False)
 
 
 def test_a_lone_commit_outlasts_a_transfer(program):
@@ -256,19 +257,6 @@ def test_moves_resume(program):
                 expect_equal(cluster.rows("SELECT count(*), v FROM t GROUP BY v"), [list(map(str, wanted))])
 
 
-def gather_newest_replicas(cluster, survivor):
-    """As docs/sharding.md asks. A commit waits for two of three replicas, and the survivor's can be the third."""
-    ends = {}
-    for node in cluster.nodes:
-        for replica in json.loads(cluster.run("cluster", "recover", "--data", node.data, "--json").stdout)["sets"]:
-            ends.setdefault(str(replica["set"]), []).append((replica["term"], replica["index"], node is survivor, node.data))
-    for name, replicas in ends.items():
-        newest = max(replicas)[-1]
-        if newest != survivor.data:
-            shutil.rmtree(survivor.data / "sets" / name)
-            shutil.copytree(newest / "sets" / name, survivor.data / "sets" / name)
-
-
 def test_one_survivor_is_recovered(program):
     """With transactions that have committed, but that their sets have only prepared."""
     with ShardedCluster(program, flags=FLAGS) as cluster:
@@ -284,7 +272,7 @@ def test_one_survivor_is_recovered(program):
                 cluster.stopped_at(leader, "decision-received", lambda: anchored.run("COMMIT")):
             for node in cluster.nodes:
                 node.kill()
-        gather_newest_replicas(cluster, leader)
+        cluster.gather_newest_replicas(leader)
         result = cluster.run("cluster", "recover", "--data", leader.data, "--force")
         expect(result.returncode == 0, result.stderr)
         cluster.expect_equal([leader])

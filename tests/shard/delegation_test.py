@@ -7,6 +7,7 @@
 import contextlib
 import itertools
 import signal
+import time
 
 from sharded import BACKGROUND, STEADY, ShardedCluster, ShardedServer, begin_locally, expect, expect_equal, expect_error, wait_for, wire
 
@@ -118,6 +119,41 @@ def test_ddl_waits_for_writers_only(server):
         waiting = blocked(watcher, leader, "LOCK indexed", first)
         expect_error(first, "DELETE FROM indexed", "40P01")
         expect_equal(wire.error_of(waiting.result()), None)
+
+
+def test_a_wait_for_a_table_lock_takes_few_calls(server):
+    with ShardedCluster(server.cluster.program, size=0, flags=STEADY) as cluster:
+        for _ in range(3):
+            cluster.add(http=True)
+        cluster.settle()
+        home, node, _ = cluster.roles()
+        for table in ("free", "one", "two"):
+            home.rows(f"CREATE TABLE {table} (k int PRIMARY KEY) WITH (shards = 3)")
+        cluster.await_shards()
+        with home.connect() as first, home.connect() as second, home.connect() as watcher, node.connect() as waiter:
+            begin_locally(node, waiter, "free")
+            waiter.rows("SAVEPOINT s")
+            first.rows("BEGIN; LOCK one")
+            second.rows("BEGIN; LOCK two")
+            waiting = blocked(watcher, waiter, "TABLE one", first)
+            began, before = time.monotonic(), home.metric("shard_leader_calls_total")
+            time.sleep(2)
+            calls = home.metric("shard_leader_calls_total") - before
+            expect(1 <= calls <= 2 * (time.monotonic() - began) + 3, f"{calls} calls")
+            watcher.rows(f"SELECT pg_cancel_backend({waiter.pid})")
+            expect_equal(wire.error_of(waiting.result()), "57014")
+            expect_equal(watcher.value(f"SELECT pg_blocking_pids({waiter.pid})"), "{}")
+            waiter.rows("ROLLBACK TO s")
+            expect_error(waiter, "SET LOCAL lock_timeout = '700ms'; TABLE one", "55P03")
+            waiter.rows("ROLLBACK TO s")
+
+            # The lock that it has given up does not stand for the next one.
+            waiting = blocked(watcher, waiter, "SELECT count(*), dbaspot_cluster_node() FROM two", second)
+            first.rows("COMMIT")
+            second.rows("INSERT INTO two VALUES (1); COMMIT")
+            expect_equal([message.columns() for message in waiting.result() if message.kind == "D"], [[b"1", node.id().encode()]])
+            expect_error(first, "BEGIN; LOCK two NOWAIT", "55P03")
+            second.rows("BEGIN; LOCK one NOWAIT")
 
 
 def test_a_transaction_moves_to_the_leader(server):

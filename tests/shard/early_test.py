@@ -128,6 +128,34 @@ def test_the_shards_filter_by_a_policy_with_a_subquery(server):
                           "SELECT k FROM log WHERE at < 20000 ORDER BY k LIMIT 10 FOR UPDATE": 16}, "SET LOCAL ROLE member")
 
 
+def test_computed_values_pass_a_policy_on_shards(server):
+    with connect(server) as client:
+        client.rows("CREATE FUNCTION public.echo(int) RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END'")
+    key = 965  # its kind is 5
+    expect_calls(server, {
+        f"SELECT at FROM log WHERE k = public.echo({key})": 8,
+        "SELECT at FROM log WHERE k = current_setting('app.key')::int": 8,
+        "SELECT count(*) FROM log WHERE at = public.echo(300)": 16,
+        f"SELECT (SELECT at FROM log WHERE k = (SELECT max(h) FROM generate_series({key}, 999) h WHERE h <= g))"
+        f" FROM generate_series({key}, {key + 1}) g ORDER BY g": 16,
+    }, f"SET LOCAL ROLE member; SET LOCAL app.key = {key}")
+
+
+def test_a_value_that_is_common_among_hidden_rows_is_not_read_in_full(server):
+    with connect(server) as client:
+        client.rows("""CREATE TABLE ticket (k int PRIMARY KEY, org int, state int, n int) WITH (shards = 3, replicas = 1);
+            INSERT INTO ticket SELECT g, (g % 2) * (g % 200), CASE WHEN g % 2 = 0 OR g % 20000 = 7 THEN 1 ELSE 2 + g % 5000 END, -g
+            FROM generate_series(1, 40000) g;
+            CREATE INDEX ON ticket (org); CREATE INDEX ON ticket (state); GRANT SELECT ON ticket TO reader;
+            ALTER TABLE ticket ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON ticket USING (org = current_setting('app.org')::int)""")
+        client.rows("ANALYZE ticket")
+        read = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'ticket'::regclass"
+        before = int(client.value(f"BEGIN; SET LOCAL ROLE reader; SET LOCAL app.org = 7; {read}"))
+        expect_equal(client.rows("SELECT n FROM ticket WHERE state = 1 ORDER BY n"), [["-20007"], ["-7"]])
+        expect(0 < int(client.value(read)) - before < 2000, f"{client.value(read)} rows")
+        client.rows("COMMIT; DROP TABLE ticket")
+
+
 def test_a_filtered_scan_notes_its_serializable_reads(server):
     """The other transaction makes a row match that the shards have dropped."""
     with connect(server) as client, connect(server) as other:

@@ -169,6 +169,24 @@ def test_rows_bypass_the_coordinator(server):
         expect(through < 0.05 * direct, f"{through} bytes passed through the coordinator, and {direct} did not")
 
 
+def test_lengths_and_slices_of_large_values_are_computed_at_the_shards(server):
+    with wire.Client(server) as client:
+        client.rows("""CREATE TABLE document (k int PRIMARY KEY, body text) WITH (shards = 3);
+                       INSERT INTO document SELECT g, g || repeat('abcde', 40000) FROM generate_series(1, 9) g""")
+        client.rows("ANALYZE document")
+        for text, wanted in {
+            "SELECT octet_length(body) FROM document WHERE k = 4": [["200001"]],
+            "SELECT k, substr(body, 1, 3) FROM document WHERE k IN (2, 7) ORDER BY k": [["2", "2ab"], ["7", "7ab"]],
+            "SELECT sum(octet_length(body)) FROM document": [["1800009"]],
+            "SELECT k FROM document WHERE substr(body, 1, 2) = '5a'": [["5"]],
+        }.items():
+            expect_equal(client.rows(text), wanted)
+            received = [node["Bytes Received"] for node in exchanges(client, text)]
+            expect(received and sum(received) < 2000, f"{text}: {received} bytes")
+        expect(not exchanges(client, "SELECT body FROM document WHERE k = 4"), "a plain look-up needs no fragment")
+        client.rows("DROP TABLE document")
+
+
 def test_a_cancel_frees_the_outboxes(server):
     side = "(SELECT x, min(repeat(s, 40)) pad FROM {} GROUP BY k)"
     text = f"SELECT max(l.pad || r.pad) FROM {side.format('a')} l JOIN {side.format('b')} r USING (x)"

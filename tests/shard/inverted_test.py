@@ -109,5 +109,50 @@ def test_the_nearest_shapes_of_a_sharded_table(program):
                     expect_equal(client.rows(query.format("", locking)), client.rows(query.format("+ 0", "")))
 
 
+def test_ties_locks_and_joins_search_a_sharded_table(program):
+    """They read about as many entries as the search with a plain LIMIT, and do not scan the table."""
+    with ShardedCluster(program) as cluster:
+        cluster.rows("CREATE TABLE t (k int PRIMARY KEY, p point) WITH (shards = 3); CREATE INDEX near ON t USING gist (p)")
+        cluster.rows("CREATE TABLE owner (k int PRIMARY KEY, name text) WITH (shards = 3)")
+        cluster.rows("INSERT INTO t SELECT i, point(hashint4(i) / 2e6, hashint4(-i) / 2e6) FROM generate_series(1, 40000) i")
+        cluster.rows("INSERT INTO owner SELECT i, 'n' || i % 7 FROM generate_series(1, 40000) i WHERE i % 5 > 0; ANALYZE")
+        counts = "SELECT pg_stat_get_xact_numscans('t'::regclass), pg_stat_get_xact_tuples_returned('near'::regclass)"
+
+        def entries_read(client, source, rest):
+            queries = [f"SELECT k FROM {source} ORDER BY (p <-> point({x}, 91)) {{}} {rest}" for x in (-333, 7, 347)]
+            wanted = [client.rows(query.format("+ 0")) for query in queries]
+            scans, entries = client.rows(f"BEGIN; {counts}")[0]
+            expect_equal([client.rows(query.format("")) for query in queries], wanted)
+            after = client.rows(f"{counts}; COMMIT")[0]
+            expect(after[0] == scans, f"{source} {rest} scans the table")
+            return int(after[1]) - int(entries)
+
+        with cluster.roles()[1].connect() as client:
+            for source in "t", "t JOIN owner USING (k)", "t LEFT JOIN owner USING (k)":
+                plain = entries_read(client, source, "LIMIT 10")
+                for rest in ", k LIMIT 10", "FETCH FIRST 10 ROWS WITH TIES", "LIMIT 10 FOR UPDATE OF t":
+                    entries = entries_read(client, source, rest)
+                    expect(0 < entries <= 1.5 * plain, f"{source} {rest}: {entries} entries, against {plain}")
+
+
+def test_rounds_on_shards_do_not_see_the_writes_of_their_statement(program):
+    with ShardedCluster(program) as cluster:
+        cluster.rows("CREATE TABLE t (k int PRIMARY KEY, p point) WITH (shards = 3); CREATE INDEX near ON t USING gist (p)")
+        cluster.rows("INSERT INTO t SELECT i, point(i % 100, i / 100) FROM generate_series(1, 9999) i; ANALYZE")
+        nearest = "SELECT k FROM t ORDER BY (p <-> point(50.1, 50.2)) {}, k LIMIT 20 FOR UPDATE SKIP LOCKED"
+        with cluster.roles()[0].connect() as other, cluster.roles()[1].connect() as client:
+            other.rows("BEGIN; SELECT FROM t WHERE k % 7 > 0 AND p <-> point(50, 50) < 12 FOR UPDATE")
+            client.rows("SET dbaspot.fast_paths = force")
+            wanted, search = client.rows(nearest.format("+ 0")), nearest.format("")
+            expect("near" in str(client.rows(f"EXPLAIN {search}")), "the index is not used")
+            client.rows(f"BEGIN; DECLARE c CURSOR FOR {search}")
+            found = client.rows("FETCH 1 FROM c")
+            client.rows("INSERT INTO t SELECT -i, point(50, 50) FROM generate_series(1, 50) i")
+            expect_equal(found + client.rows("FETCH ALL FROM c; ROLLBACK"), wanted)
+            for statement in (f"INSERT INTO t SELECT -k, point(50, 50) FROM ({search}) n RETURNING -k",
+                              f"UPDATE t SET p = point(900, 900) FROM ({search}) n WHERE t.k = n.k RETURNING t.k"):
+                expect_equal(sorted(client.rows(f"BEGIN; {statement}; ROLLBACK")), sorted(wanted))
+
+
 if __name__ == "__main__":
     wire.main()

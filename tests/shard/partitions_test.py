@@ -94,7 +94,8 @@ def test_new_partitions_inherit_the_options(server):
                      "beside3 later6 leaf5 own4 plain2")
         expect_equal(client.rows("SELECT count(*), count(DISTINCT id), sum(v::int) FROM p"), [["7000", "7000", "24503500"]])
         expect_equal(client.value("SELECT cache_size FROM pg_sequences WHERE sequencename = 'p_id_seq'"), "1000")
-        expect_error(client, "ALTER TABLE p DROP id", "42P16")
+        client.rows("BEGIN; ALTER TABLE p DROP v")
+        expect_equal(client.rows("SELECT count(*), count(DISTINCT id) FROM p; ROLLBACK"), [["7000", "7000"]])
         client.rows("ALTER TABLE p ALTER v TYPE varchar(9); DROP TABLE middle; DROP TABLE p")
 
 
@@ -212,9 +213,6 @@ def test_an_insert_binds_only_the_partitions_of_its_rows(server):
             expect_equal((text, client.value(locked)), (text, str(count)))
             client.rows("COMMIT")
         expect_equal(client.rows("TABLE many ORDER BY k; DELETE FROM many"), rows)
-        client.rows("BEGIN; INSERT INTO many SELECT g % 2 * 5 + g / 2 % 5, 0 FROM generate_series(1, 300) g ON CONFLICT DO NOTHING")
-        expect_equal(client.value(locked), "100")  # bound late, its rows would not travel in batches
-        client.rows("ROLLBACK")
         with wire.Client(follower, options="-c dbaspot.route_transactions=off") as far:
             begin_locally(follower, far, "many0")
             for text in writes:
@@ -230,6 +228,48 @@ def test_an_insert_binds_only_the_partitions_of_its_rows(server):
                 expect_equal(far.value("SELECT dbaspot_cluster_node()"), leader.id())
                 expect_equal(far.value(f"COMMIT; SELECT count(*) FROM many WHERE k IN ({first}, 999 - {first})"), "2")
         client.rows("DROP TABLE many")
+
+
+def test_rows_for_late_partitions_travel_in_batches(server):
+    """The rows go to 3 of 250 partitions. The results are those of unsharded partitions."""
+    locked = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND relation::regclass::text ~ '^late[0-9]+$'"
+    mixed = "SELECT g % 3 * 1000 + g, g FROM generate_series(1, 300) g"
+    runs = "SELECT g / 101 * 1000 + g, g FROM generate_series(1, 300) g"
+    values = "VALUES " + ",".join(f"((SELECT {g % 3 * 1000 + g}), {g})" for g in range(1, 121))
+    upsert = "ON CONFLICT (k) DO UPDATE SET n = late.n + excluded.n"
+    trigger = "CREATE TRIGGER t {} INSERT ON {} FOR EACH ROW EXECUTE FUNCTION public.renumber()"
+    cases = [  # a definition, an INSERT, and the most calls that it may make
+        ("", mixed, 30), ("", values, 15), ("", f"{mixed} ON CONFLICT DO NOTHING", 60),
+        ("", f"{mixed} {upsert}", 60), ("", f"{values} {upsert}", 60), ("", f"{runs} {upsert} RETURNING *", 60),
+        ("ALTER TABLE late1 ADD CHECK (k >= 1000 AND abs(n) >= 0)", f"{mixed} {upsert}", 60),
+        (trigger.format("AFTER", "late1"), runs, 30), (trigger.format("BEFORE", "late"), runs, 60),
+        (trigger.format("BEFORE", "late1"), "SELECT g % 3 * 1000 + g, nextval('s') FROM generate_series(1, 300) g", None),
+        ("ALTER TABLE late1 ADD CHECK (nextval('s') > 0)", "SELECT g % 3 * 1000 + g, nextval('s') FROM generate_series(1, 300) g", None),
+    ]
+    with connect(server) as sharded, connect(server) as whole:
+        whole.rows("CREATE FUNCTION renumber() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN NEW.n := NEW.n * 1000 + nextval('s'); RETURN NEW; END$$")
+        for client, schema, options in ((sharded, "late_sharded", "WITH (shards = 3, replicas = 1)"), (whole, "late_whole", "")):
+            client.rows(f"CREATE SCHEMA {schema}; SET search_path = {schema}; CREATE SEQUENCE s;"
+                        f"CREATE TABLE late (k int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (2 * n) STORED) PARTITION BY RANGE (k) {options};" +
+                        "".join(f"CREATE TABLE late{i} PARTITION OF late FOR VALUES FROM ({1000 * i}) TO ({1000 * i + 1000});" for i in range(250)))
+        for key in range(1, 9):  # whichever node leads the first row's shard
+            expect_equal(sharded.rows(f"INSERT INTO late SELECT 100 * {key} + g FROM generate_series(1, 2) g RETURNING dbaspot_cluster_node()"),
+                         [[server.cluster.leader().id()]] * 2)
+        for definition, rows, calls_max in cases:
+            answers = []
+            for client in (whole, sharded):
+                client.rows(f"DELETE FROM late WHERE k < 3000; {definition}; SELECT setval('s', 1)")
+                if "CONFLICT" in rows:
+                    client.rows("INSERT INTO late SELECT g, -g FROM generate_series(0, 2999, 7) g")
+                before = server.cluster.row_calls()
+                returned = client.rows(f"BEGIN; INSERT INTO late {rows}")
+                calls = server.cluster.row_calls() - before
+                locks = client.value(locked)
+                answers.append((returned, client.rows("COMMIT; SELECT * FROM late WHERE k < 3000 ORDER BY k")))
+                client.rows("DROP TRIGGER IF EXISTS t ON late; DROP TRIGGER IF EXISTS t ON late1")
+            expect_equal(answers[1], answers[0])
+            expect(locks == "3" and calls <= (calls_max or calls), f"{definition}; {rows[:60]} … {rows[-60:]}: {locks} locks, {calls} calls")
+        whole.rows("DROP SCHEMA late_sharded, late_whole CASCADE")
 
 
 def test_a_dump_keeps_the_options(server):

@@ -144,9 +144,14 @@ def test_snapshots_come_from_its_set(program):
         expect_equal(at_own.rows("SELECT v, (SELECT count(*) FROM pg_largeobject_metadata), dbaspot_cluster_node() FROM t; COMMIT"),
                      [["0", "0", home.id()]])
 
-        # Large objects are not in the set, so the leader is asked while there are any.
-        for _ in range(3):
-            expect(not begins_alone(), "a snapshot that could miss a large object")
+        # Large objects are not in the set, so the leader's clock gives the snapshot while there are any.
+        for turn in range(50):
+            begin_locally(own, at_own, "t")
+            at_own.rows("COMMIT")
+            at_home.rows(f"SELECT lo_put(5000, 0, '{turn:05}')")
+            at_own.rows(f"{begin}; {read}")
+            at_home.rows("SELECT lo_put(5000, 0, 'later')")
+            expect_equal(at_own.value("SELECT encode(lo_get(5000), 'escape'); COMMIT"), f"{turn:05}")
         at_home.rows("SELECT lo_unlink(5000); COMMENT ON TABLE t IS 'which renews the lease'")
         wait_for(begins_alone, "a snapshot from the set again")
         at_own.rows("COMMIT")

@@ -16,6 +16,7 @@ FLAGS = ("--cluster-election-timeout", "2s", "--cluster-replace-after", "2s", "-
 # The unique index is sharded by its own column, so its entries are in other sets than their rows.
 TABLE = ("CREATE TABLE {0} (k int PRIMARY KEY, u int UNIQUE) WITH (shard_key = 'k', {1});"
          "INSERT INTO {0} SELECT g, -g FROM generate_series(1, 300) g")
+SETS = "(SELECT * FROM dbaspot.sets WHERE NOT is_commit_log) sets"
 
 
 def succeed(cluster, *arguments):
@@ -63,11 +64,11 @@ def test_an_erasure_ends_although_its_sets_have_been_replaced(program):
     with ShardedCluster(program, flags=FLAGS) as cluster:
         cluster.rows(TABLE.format("old", "replicas = 1"))
         cluster.rows("VACUUM (ERASE)")
-        erased_sets = cluster.rows("SELECT id FROM dbaspot.sets ORDER BY id")
+        erased_sets = cluster.rows(f"SELECT id FROM {SETS} ORDER BY id")
         cluster.rows("DROP TABLE old")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "0")
         cluster.rows(TABLE.format("new", "replicas = 1"))
-        expect_equal(cluster.rows("SELECT id FROM dbaspot.sets ORDER BY id"), erased_sets)
+        expect_equal(cluster.rows(f"SELECT id FROM {SETS} ORDER BY id"), erased_sets)
         _, late, _ = cluster.roles()
         late.kill()
         (late.data / "erased").unlink()  # as if it were still working on the request
@@ -86,6 +87,7 @@ def test_unwanted_sets_are_retired_and_their_ids_used_again(program):
         first, *_, far = cluster.nodes
         first.rows(TABLE.format("kept", "shards = 4"))
         first.rows(TABLE.format("remote", "regions = 'far'"))
+        cluster.await_logs(4)
         succeed(cluster, "backup", first.url, "--to", archive)
         before = first.rows("SELECT clock_timestamp()")[0][0]
         fail(cluster, "would lose their quorum", "cluster", "remove", first.url, far.id())
@@ -95,13 +97,13 @@ def test_unwanted_sets_are_retired_and_their_ids_used_again(program):
         first.admin("remove", far.id())
         far.exit_code()
         cluster.nodes.remove(far)
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "3")  # the fourth of `kept` is one too many
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "6")  # the fourth of `kept` is one too many, and so is the fourth log
         cluster.await_health()
         for node in cluster.nodes:
-            wait_for(lambda n=node: len(sets_on_disk(n)) == 3, "the deletion of the replicas")
+            wait_for(lambda n=node: len(sets_on_disk(n)) == 6, "the deletion of the replicas")
 
         first.rows(TABLE.format("scratch", "replicas = 1"))
-        expect_equal(cluster.value("SELECT max(id) FROM dbaspot.sets"), "6")
+        expect_equal(cluster.value("SELECT max(id) FROM dbaspot.sets"), "9")
         expect_equal(first.rows("SELECT count(*) FROM kept JOIN scratch USING (k, u)"), [["300"]])
         time.sleep(5)  # for so long, the table's request for sets would replace a retired one
         with first.connect() as reader:  # whose snapshot keeps the other empty sets
@@ -109,12 +111,12 @@ def test_unwanted_sets_are_retired_and_their_ids_used_again(program):
             first.rows("DROP TABLE scratch")
             cluster.nodes[2].kill()  # with the only replica of an empty set
             succeed(cluster, "backup", first.url, "--to", archive)
-            await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "5")
+            await_value(cluster, f"SELECT count(*) FROM {SETS}", "5")
             cluster.nodes[2].start().ready()
             cluster.await_health()
-            expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets"), "5")  # it is not replaced
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets", "3")
-        wait_for(lambda: len(sets_on_disk(cluster.nodes[2])) == 3, "the deletion of the retired replica")
+            expect_equal(cluster.value(f"SELECT count(*) FROM {SETS}"), "5")  # it is not replaced
+        await_value(cluster, f"SELECT count(*) FROM {SETS}", "3")
+        wait_for(lambda: len(sets_on_disk(cluster.nodes[2])) == 6, "the deletion of the retired replica")
         expect_equal(restored_count(cluster, archive, "kept")[0], 300)
         expect_equal(restored_count(cluster, archive, "remote", "--at", before)[0], 300)
 
@@ -127,6 +129,7 @@ def test_a_set_is_repaired_from_its_survivor(program):
         cluster.settle(voters=1)
         first.rows(TABLE.format("t", "regions = 'data'") + "; CREATE TABLE plain (k int)")
         cluster.await_shards()
+        cluster.await_logs()
         fail(cluster, "has a quorum", "cluster", "repair", first.url, "1", "--force")
         survivor, *lost = data
         ids = [node.id() for node in lost]
@@ -135,11 +138,11 @@ def test_a_set_is_repaired_from_its_survivor(program):
         with cluster.stopped_at(first, "decision-logged", lambda: first.connect().run(
                 "INSERT INTO t SELECT g, -g FROM generate_series(301, 400) g; INSERT INTO plain VALUES (1)")):
             lost[1].kill()
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable' AND survivor > 0", "3")
+        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable' AND survivor > 0", "6")
         fail(cluster, "cluster repair", "cluster", "remove", first.url, ids[0])
         said = succeed(cluster, "cluster", "repair", first.url)
         expect("postgres.public.t" in said and "t_u_key" in said and "Nothing was changed" in said, said)
-        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'"), "3")
+        expect_equal(cluster.value(f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'"), "3")
 
         succeed(cluster, "cluster", "repair", first.url, "--force")
         expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["400", "0"]])
@@ -153,7 +156,7 @@ def test_a_set_is_repaired_from_its_survivor(program):
         cluster.await_health()
         survivor.kill()
         expect_equal(cluster.value("SELECT count(*) FROM t"), "502")
-        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.events WHERE kind = 'repair'"), "6")
+        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.events WHERE kind = 'repair'"), "12")
 
 
 def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
@@ -170,7 +173,7 @@ def test_sets_without_a_replica_come_from_the_archive_or_are_given_up(program):
         wait_for(lambda: restored_count(cluster, archive, "t")[0] == 400, "the archive")
 
         def lose(node):
-            lost = cluster.value(f"SELECT id FROM dbaspot.sets WHERE leader = {node.id()}")
+            lost = cluster.value(f"SELECT id FROM {SETS} WHERE leader = {node.id()}")
             node.kill()
             shutil.rmtree(node.data)
             await_value(cluster, "SELECT count(*) FROM dbaspot.events WHERE message LIKE "
@@ -222,9 +225,9 @@ def test_a_repair_passes_over_empty_sets(program):
         cluster.await_health()
         catch_up_survivor(cluster, lost[0])
         lost[1].kill()
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "5")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "5")
         fail(cluster, "no live node has a replica", "cluster", "repair", first.url, "--force", "--from", "replica")
-        expect_equal(cluster.value("SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'"), "5")
+        expect_equal(cluster.value(f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'"), "5")
         cluster.rows("DROP TABLE IF EXISTS single; SELECT")
         await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE has_shards", "3")
         said = succeed(cluster, "cluster", "repair", first.url, "--force", "--from", "replica")
@@ -252,7 +255,7 @@ def test_a_survivor_that_is_behind(program):
         for node in lost:
             node.kill()
         survivor.start().ready()
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable' AND survivor > 0", "3")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable' AND survivor > 0", "3")
         first.rows("SELECT dbaspot_cluster_repair(1, 'replica', ''), dbaspot_cluster_repair(2, 'newest', '')")
         first.rows(f"SELECT dbaspot_cluster_repair(3, 'newest', '{older}')")
         await_value(cluster, "SELECT count(*) FROM dbaspot.events WHERE message LIKE 'began to repair % from a backup'", "2")
@@ -280,7 +283,7 @@ def test_a_backup_that_is_older_than_the_shards(program):
         first.rows("ALTER TABLE altered ALTER u TYPE numeric; CREATE ROLE app LOGIN; DELETE FROM still WHERE k = 7")
         first.rows("VACUUM (ERASE)")
         data.kill()
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "1")
         fail(cluster, "pg_monitor", "cluster", "repair", first.url.replace("postgres@", "app@"))
         fail(cluster, "no surviving replica", "cluster", "repair", first.url, "--force")
         fail(cluster, "no live node has a replica", "cluster", "repair", first.url, "--force", "--from", "replica")
@@ -310,12 +313,13 @@ def test_a_commit_in_doubt_leaves_a_partial_backup(program):
         cluster.rows("CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, v int) WITH (shards = 4); CREATE TABLE IF NOT EXISTS plain AS SELECT 7")
         cluster.await_shards("count(DISTINCT set_id) = 4")
         cluster.rows("INSERT INTO t SELECT generate_series(1, 100), 0 ON CONFLICT DO NOTHING")
+        cluster.await_logs(4)
         cluster.await_health()
         members = cluster.value("SELECT replicas FROM dbaspot.sets WHERE id = 1").strip("{}").split(",")
         anchor = cluster.leader_of("dbaspot.sets WHERE id = 1")
         other = next(node for node in cluster.nodes if node is not anchor and node.id() in members)
         kept = cluster.value(f"SELECT coalesce(sum(rows), 0) FROM dbaspot.shards WHERE NOT replicas @> '{{{anchor.id()},{other.id()}}}'")
-        with home.connect() as client, cluster.stopped_at(anchor, "commit-received", lambda: client.run("UPDATE t SET v = 1")):
+        with cluster.without_logs(), home.connect() as client, cluster.stopped_at(anchor, "commit-received", lambda: client.run("UPDATE t SET v = 1")):
             anchor.kill()
             other.kill()
         said = succeed(cluster, "backup", home.url, "--to", backups, "--allow-partial")
@@ -343,7 +347,7 @@ def test_an_archive_with_a_gap(program):
             path.unlink(missing_ok=True)
         expect_equal([gap["to"] for gap in json.loads(cluster.run("backup", "list", archive, "--json").stdout)["set_gaps"]], ["infinity"])
         cluster.add("--region", "data")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "1")
         succeed(cluster, "cluster", "repair", first.url, "--force")
         expect_equal(cluster.rows("SELECT count(*), max(k) FROM t"), [["301", "301"]])
 
@@ -366,7 +370,7 @@ def test_a_repair_from_a_backup_that_is_ahead_of_the_archive(program):
             backup.result()
         data.kill()
         cluster.add("--region", "data")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "1")
         succeed(cluster, "cluster", "repair", first.url, "--force")
         cluster.rows("INSERT INTO t VALUES (302, -302)")
         archived_segments(cluster, "set-*/log/**/*")
@@ -411,7 +415,7 @@ def test_an_archive_that_has_older_shard_maps_than_shards(program):
         younger.kill()
         for path in lost:
             path.unlink(missing_ok=True)
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "1")
         succeed(cluster, "cluster", "repair", first.url, "--force")
         expect_equal(cluster.rows("SELECT count(*), sum(k + u) FROM t"), [["400", "0"]])
 
@@ -440,12 +444,12 @@ def test_shards_that_came_after_the_backup(program):
         await_value(cluster, "SELECT count(DISTINCT (table_name, leader)) FROM dbaspot.shards WHERE rows > 0 "
                     "AND table_name IN ('moved', 'grown', 'widened')", "7")
         cluster.await_shards()
-        lost = cluster.value("SELECT count(*) FROM dbaspot.sets")
+        lost = cluster.value(f"SELECT count(*) FROM {SETS}")
         for node in (older, younger):
             node.kill()
             cluster.nodes.remove(node)
         cluster.add("--region", "data")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", lost)
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", lost)
         for reason, other in others.items():
             fail(cluster, reason, "cluster", "repair", first.url, "--backup", other.disk / "backups", "--force")
         succeed(cluster, "cluster", "repair", first.url, "--from", "backup", "--backup", backups, "--force")
@@ -480,7 +484,7 @@ def test_rows_that_are_older_than_their_constraints(program):
             first.rows(constraint)
         data.kill()
         cluster.add("--region", "data")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "1")
         first.rows(f"SELECT dbaspot_cluster_repair(1, 'backup', '{backups}')")
         for table, _, violation in cases:
             await_value(cluster, f"""SELECT count(*) FROM dbaspot.problems WHERE detail ~ '"{table}("|_v_excl)'""", "1")
@@ -501,7 +505,7 @@ def test_a_foreign_key_that_lost_commits_have_broken_is_not_valid(program):
         first.rows("INSERT INTO parent VALUES (2); INSERT INTO late VALUES (2)")
         data.kill()
         cluster.add("--region", "data")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "1")
         succeed(cluster, "cluster", "repair", first.url, "--backup", backups, "--force")
         expect_equal(cluster.rows("SELECT conname, convalidated FROM pg_constraint WHERE contype = 'f' ORDER BY 1"),
                      [["early_k_fkey", "t"], ["late_k_fkey", "f"]])
@@ -520,7 +524,7 @@ def test_incremental_views_follow_the_rows_that_are_left(program):
                    "CREATE INDEX ON counted (v); CREATE MATERIALIZED VIEW divided WITH (incremental) AS SELECT sum(6 / v) FROM t")
         data.kill()
         cluster.add("--region", "data")
-        await_value(cluster, "SELECT count(*) FROM dbaspot.sets WHERE state = 'unavailable'", "1")
+        await_value(cluster, f"SELECT count(*) FROM {SETS} WHERE state = 'unavailable'", "1")
         succeed(cluster, "backup", first.url, "--to", backups, "--allow-partial")
         restored = cluster.directory / "restored"
         said = succeed(cluster, "restore", "--from", backups, "--data", restored, "--stale-sets", "1")
@@ -547,7 +551,7 @@ def test_a_restore_that_mixes_old_and_new_keys(program):
         succeed(cluster, "backup", first.url, "--to", backups)
         first.rows("UPDATE t SET u = k; UPDATE t SET u = k - 301")
         lost = next(node for node in cluster.nodes if node is not first)
-        stale = cluster.value(f"SELECT id FROM dbaspot.sets WHERE leader = {lost.id()}")
+        stale = cluster.value(f"SELECT id FROM {SETS} WHERE leader = {lost.id()}")
         lost.kill()
         succeed(cluster, "backup", first.url, "--to", backups, "--allow-partial")
         said = succeed(cluster, "restore", "--from", backups, "--data", restored, "--stale-sets", stale)

@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 import json
 import pathlib
-import re
+import shutil
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
@@ -53,6 +53,15 @@ class ShardedCluster(Cluster):
             print(*self.rows("TABLE dbaspot.shards"), sep="\n")
             raise
 
+    @contextlib.contextmanager
+    def without_logs(self):
+        """Commits behave as they do before there are commit logs."""
+        for node in self.nodes:
+            (node.disk / "without-logs").touch()
+        yield
+        for node in self.nodes:
+            (node.disk / "without-logs").unlink()
+
     def leader_of(self, sets):
         """The node that leads the first of the `sets`, a FROM clause. While its leadership moves there is none."""
         found = []
@@ -66,11 +75,23 @@ class ShardedCluster(Cluster):
 
     def row_calls(self):
         """The round trips for rows so far. All nodes must serve HTTP."""
-        return sum(int(re.search(r"^dbaspot_shard_row_calls_total (\d+)$", node.get("/metrics")[1], re.M)[1]) for node in self.nodes)
+        return sum(node.metric("shard_row_calls_total") for node in self.nodes)
 
     def restart(self, node):
         node.kill()
         node.start().ready()
+
+    def gather_newest_replicas(self, survivor, among=None):
+        """As docs/sharding.md asks. A commit waits for two of three replicas, and the survivor's can be the third."""
+        ends = {}
+        for node in among or self.nodes:
+            for replica in json.loads(self.run("cluster", "recover", "--data", node.data, "--json").stdout)["sets"]:
+                ends.setdefault(str(replica["set"]), []).append((replica["term"], replica["index"], node is survivor, node.data))
+        for name, replicas in ends.items():
+            newest = max(replicas)[-1]
+            if newest != survivor.data:
+                shutil.rmtree(survivor.data / "sets" / name, ignore_errors=True)
+                shutil.copytree(newest / "sets" / name, survivor.data / "sets" / name)
 
     @contextlib.contextmanager
     def stopped_at(self, where, failpoint, action):

@@ -4,7 +4,8 @@
    node leads set 1. Others commit in both, at timestamps that the leader's clock covers (SHARD-8) and the
    follower's may not. A statement with routines reads both sets at the follower's clock. A REPEATABLE READ
    transaction asks the leader, and later moves there, while renewals that it overtook are still on their way.
-   If set 1 has all rows of its database, it asks that set instead, and relies on the renewals' hold.
+   If set 1 has all rows of its database, it asks that set instead, and relies on the renewals' hold. So does one
+   that takes the leader's clock from a bound (clock_bound.pml).
    -DBUG=n plants a bug that must be found. */
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
 #define MIN(a, b) ((a) < (b) -> (a) : (b))
@@ -46,6 +47,8 @@ end: do
     :: d_step { !snapshot && !was_behind && has_history ->
         hold = follower_now; snapshot = MAX(follower_now, (BUG == 5 -> 0 : latest[1])); note_commits();
         is_exact = true; is_repeatable = true; is_placed = true }
+    :: d_step { !snapshot && !was_behind && (has_history || BUG == 7) ->
+        hold = (BUG == 8 -> NONE : follower_now); snapshot = clock; note_commits(); is_exact = true; is_repeatable = true }
     :: d_step { !is_sent -> is_sent = true; sent_hold = hold; sent_number = number; asks_history = false; has_history = has_history && BUG == 6 }
     :: d_step { !is_sent -> is_sent = true; sent_hold = MIN(hold, follower_now); sent_number = number; asks_history = true }
     :: d_step { is_sent ->

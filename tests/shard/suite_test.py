@@ -17,7 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tools")
 from rotation import commit_number
 from sharded import TESTS, ShardedServer
 
-# These look at dbaspot.files and dbaspot.tiers, which describe the home group's storage.
+# These count a table's files, of which each shard has its own.
 ABOUT_LOCAL_FILES = {"storage/bloom.slt", "storage/tiers.slt"}
 
 

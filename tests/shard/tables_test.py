@@ -29,7 +29,6 @@ def test_options_are_checked_and_shown(server):
                                   ("regions = 'nowhere'", "22023")):
             expect_error(client, f"CREATE TABLE bad (k int PRIMARY KEY, j point) WITH ({options})", sqlstate)
         expect_error(client, "CREATE TEMP TABLE bad (k int) WITH (shards = 2)", "0A000")
-        expect_error(client, "ALTER TABLE b DROP COLUMN t", "42P16")
         expect_error(client, "ALTER TABLE a ADD PRIMARY KEY (k)", "42P16")
         expect_error(client, "ALTER TABLE a ALTER k DROP NOT NULL", "42P16")
 

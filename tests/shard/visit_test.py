@@ -8,6 +8,7 @@ import contextlib
 import itertools
 import pathlib
 import signal
+import subprocess
 import time
 
 from sharded import BACKGROUND, ShardedServer, begin_locally, expect, expect_equal, expect_error, keys_by_leader, wait_for, wire
@@ -106,6 +107,27 @@ def test_a_transaction_runs_where_its_first_row_is(server):
     with table.nodes[table.first].connect() as client:
         client.rows("SET dbaspot.route_transactions = off; BEGIN")
         expect_equal(client.value(table.touch(table.second)), table.first)
+
+
+def test_scattered_transactions_stay_once_clients_are_spread(server):
+    table = Table(server, "scattered")
+
+    def run(client, *nodes):
+        client.rows("BEGIN")
+        ran_on = [client.value(table.touch(node)) for node in nodes]
+        client.rows("COMMIT")
+        return ran_on[0]
+
+    with contextlib.ExitStack() as stack:
+        for _ in range(4):  # their twins outnumber the clients of the first node
+            other = stack.enter_context(table.nodes[table.second].connect())
+            wait_for(lambda other=other: run(other, table.first) == table.first, "a twin on the first node")
+        client = stack.enter_context(table.nodes[table.first].connect())
+        compact = (table.second, table.second, table.second, table.home)
+        wait_for(lambda: all(run(client, *compact) == table.second for _ in range(6)), "six visits in a row")
+        scattered = (table.second, table.first, table.home)
+        wait_for(lambda: all(run(client, *scattered) == table.first for _ in range(20)), "twenty stays in a row")
+        wait_for(lambda: any(run(client, *compact) == table.second for _ in range(70)), "a new visit")
 
 
 def test_the_session_goes_along(server):
@@ -759,6 +781,103 @@ def test_a_visit_can_be_ended(server):
         with contextlib.suppress(OSError), table.visit(node, table.second) as client:
             client.close()
         table.nodes[table.home].rows(lock)
+
+
+def login_error(node, **parameters):
+    try:
+        node.connect(**parameters).close()
+    except wire.Refused as refusal:
+        return refusal.fields["C"]
+    return None
+
+
+def psql(nodes, connect_to, *statements, user="postgres"):
+    hosts, ports = (",".join(str(node.address[i]) for node in nodes) for i in (0, 1))
+    target = f"host={hosts} port={ports} user={user} password=secret dbname=postgres options='-c dbaspot.connect_to={connect_to}'"
+    done = subprocess.run(["psql", "-XAtq", target, *(f"-c{text}" for text in statements)], capture_output=True, text=True, timeout=60, check=False)
+    expect_equal(done.stderr, "")
+    return done.stdout.split()
+
+
+def test_shard_node_names_the_node_that_runs_a_key(server):
+    table = Table(server, "located")
+    with table.nodes[table.home].connect() as client:
+        client.rows("""CREATE TABLE pairs (n bigint, name text, v int, PRIMARY KEY (n, name)) WITH (shard_key = 'name, n', shards = 6);
+            CREATE TABLE by_day (id int PRIMARY KEY, day date) WITH (shard_key = 'day', shards = 6);
+            CREATE TABLE parted (k int, at int) PARTITION BY LIST (at) WITH (shard_key = 'k', shards = 3);
+            CREATE TABLE parted_1 PARTITION OF parted FOR VALUES IN (1);
+            CREATE TABLE keyless (k int) WITH (shards = 3); CREATE TABLE lookup (k int PRIMARY KEY) WITH (reference = true);
+            INSERT INTO pairs SELECT i, 'a,' || i FROM generate_series(1, 200) i;
+            INSERT INTO by_day SELECT i, date '2027-01-01' + nullif(i % 50, 0) FROM generate_series(1, 200) i;
+            INSERT INTO parted SELECT i, 1 FROM generate_series(1, 200) i""")
+        server.cluster.await_shards()
+        for name, stored, key in (("pairs", "pairs", "name, n::int2"), ("by_day", "by_day", "day"), ("by_day", "by_day", "day::text"),
+                                  ("parted", "parted_1", "k::numeric")):
+            expect_equal(client.rows(f"SELECT dbaspot_shard_node('{name}', {key}), count(*) FROM {name} GROUP BY 1 ORDER BY 1"),
+                         client.rows(f"SELECT leader, sum(rows) FROM dbaspot.shards WHERE table_name = '{stored}' "
+                                     "GROUP BY 1 HAVING sum(rows) > 0 ORDER BY 1"))
+        expect_equal(client.rows("SELECT dbaspot_shard_node('lookup', 1), dbaspot_shard_node(NULL, 1)"), [[table.home, None]])
+        for arguments, sqlstate in (("'pairs', 1", "22023"), ("'keyless', 1", "22023"), ("'located', 'x'", "22P02"),
+                                    ("'located', now()", "42804"), ("'located_pkey', 1", "42809"), ("1, 1", "42P01")):
+            expect_error(client, f"SELECT dbaspot_shard_node({arguments})", sqlstate)
+        owner = client.value("SELECT dbaspot_shard_node('pairs', 'x', 7)")
+    for number, node in table.nodes.items():
+        for target, key in table.key.items():
+            expect_equal(node.rows(f"SELECT dbaspot_shard_node('located', {key})"), [[target]])
+        expect_equal(login_error(node, **{"dbaspot.connect_to": "public.pairs:x,7"}), None if number == owner else "57P03")
+
+
+def test_a_client_that_finds_its_node_is_never_relayed(server):
+    table = Table(server, "found")
+    nodes = list(table.nodes.values())
+    for target, key in table.key.items():
+        work = [text for level in LEVELS for text in (f"BEGIN ISOLATION LEVEL {level}", table.touch(target), "COMMIT")]
+        for first in range(3):
+            # The process id tells the client's node, wherever the statement runs.
+            answers = psql(nodes[first:] + nodes[:first], f"found:{key}", "SELECT pg_backend_pid() / 10000000 + 1", *work * 5)
+            expect_equal(answers, [target] * 16)
+
+
+def test_connect_to_needs_a_login_and_a_privilege(server):
+    table = Table(server, "guarded")
+    home, key = table.nodes[table.home], table.key[table.second]
+    home.rows("""CREATE ROLE seeker LOGIN PASSWORD 'secret'; CREATE SCHEMA closed; CREATE TABLE closed.t (k int PRIMARY KEY);
+        GRANT SELECT ON closed.t TO seeker; ALTER TABLE guarded ENABLE ROW LEVEL SECURITY""")
+    home.rows("SELECT dbaspot.set_authentication_rules(E'host all seeker all scram-sha-256\\nhost all all all trust')")
+
+    def attempt(node, value, password="secret"):
+        return login_error(node, user="seeker", database="postgres", password=password, **{"dbaspot.connect_to": value})
+
+    def answer_to_a_guess(node, value):
+        with wire.Client(node, start=False) as client:
+            client.send(client.startup(user="seeker", database="postgres", **{"dbaspot.connect_to": value}))
+            return client.receive().body
+    try:
+        for node in table.nodes.values():
+            wait_for(lambda n=node: b"SCRAM" in answer_to_a_guess(n, ""), "the new rules")
+            for value in (f"guarded:{key}", "missing:1", "no colon"):
+                expect(b"SCRAM" in answer_to_a_guess(node, value), "the option was looked at before the password")
+            expect_equal([attempt(node, value) for value in (f"guarded:{key}", "closed.t:1", "missing:1", "guarded", ":1")],
+                         ["42501", "42501", "42P01", "22023", "22023"])
+        with home.connect(user="seeker", database="postgres", password="secret") as client:
+            expect_error(client, f"SELECT dbaspot_shard_node('guarded', {key})", "42501")
+            home.rows("GRANT UPDATE (v) ON guarded TO seeker")
+            expect_equal(client.value(f"SELECT dbaspot_shard_node('guarded', {key})"), table.second)
+        expect_equal(attempt(home, "guarded:x"), "22P02")
+        expect_equal(psql(list(table.nodes.values()), f"guarded:{key}", "SELECT pg_backend_pid() / 10000000 + 1", user="seeker"), [table.second])
+    finally:
+        home.rows("SELECT dbaspot.set_authentication_rules(NULL)")
+
+
+def test_connect_to_outlasts_the_node_of_its_key(server):
+    table = Table(server, "orphaned")
+    lost, key = table.nodes[table.second], table.key[table.second]
+    lost.kill()
+    try:
+        wait_for(lambda: any(login_error(table.nodes[node], **{"dbaspot.connect_to": f"orphaned:{key}"}) is None
+                             for node in (table.home, table.first)), "another node that accepts")
+    finally:
+        lost.start().ready()
 
 
 def test_a_visited_node_fails(server):

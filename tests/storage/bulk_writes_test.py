@@ -74,6 +74,36 @@ def test_one_thread_is_enough(program):
         check_order_and_wal(server, c)
 
 
+def test_a_large_scan_in_small_morsels_keeps_its_order(program):
+    rows = 2500000
+    with Server(program, "--threads", "2") as server, Client(server) as c:
+        c.rows(f"CREATE TABLE big AS SELECT k, k % 1000 AS m FROM generate_series(1, {rows}) k")
+        c.rows("CREATE TABLE weights AS SELECT m, m::float8 / 4 AS w FROM generate_series(0, 999) m")
+        c.rows("ANALYZE")
+        c.rows("CREATE TEMP TABLE joined AS SELECT k, m, w FROM big JOIN weights USING (m)")
+        expect_rows(c, "joined", rows, rows * (rows + 1) // 2)
+        misplaced = c.value("SELECT count(*) FROM (SELECT *, row_number() OVER () AS at FROM joined) t "
+                            "WHERE k <> at OR 4 * w <> k % 1000")
+        expect(misplaced == "0", f"{misplaced} rows are not where a serial run puts them")
+
+
+def test_hidden_keys_of_loaded_rows_find_them(program):
+    """A load makes its keys in another way if an index or RETURNING needs them too."""
+    with database(program) as (_, c):
+        c.rows("CREATE TEMP TABLE t AS SELECT k FROM source")
+        c.rows("CREATE INDEX ON t (k)")
+        c.rows(f"INSERT INTO t SELECT k + {ROWS} FROM source")
+        c.rows("CREATE TEMP TABLE u (k int)")
+        c.rows("CREATE TEMP TABLE returned (k int, place tid)")
+        c.rows("WITH w AS (INSERT INTO u SELECT k FROM source RETURNING k, ctid) INSERT INTO returned TABLE w")
+        same = c.value("SELECT count(*) FROM u JOIN returned r ON r.k = u.k AND r.place = u.ctid")
+        expect(same == str(ROWS), f"{same} rows have the returned ctid")
+        wanted = [2, 255, 256, 257, 65536, 65537, ROWS, ROWS + 1, ROWS + 65537]
+        found = c.rows(f"DELETE FROM t WHERE k = ANY (ARRAY{wanted}) RETURNING k")
+        expect(sorted(int(k) for k, in found) == wanted, f"the index found {found}")
+        expect_rows(c, "t", 2 * ROWS - len(wanted), ROWS * (2 * ROWS + 1) - sum(wanted))
+
+
 def test_a_wrong_estimate_makes_no_file(program):
     with database(program) as (_, c):
         c.rows("CREATE TABLE few AS SELECT k FROM source WHERE k + 0 = k AND k * 1 < 4")

@@ -124,6 +124,22 @@ def test_changes_have_positions_of_their_own(program):
                      [[str(rows + 1 + 2 * 5000)] * 2])
 
 
+def test_many_small_transactions_are_read_in_parts(program):
+    """Their messages fill several steps of the reader and many batches, and a limit ends within a step."""
+    count = 9000
+    with wire.Server(program, "--synchronous-commit=off") as server, wire.Client(server) as client:
+        client.rows("CREATE TABLE t (k int PRIMARY KEY, v text); CREATE PUBLICATION p FOR TABLE t")
+        client.rows("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+        client.rows(f"DO 'BEGIN FOR k IN 1..{count} LOOP INSERT INTO t VALUES (k, repeat(''x'', 200)); COMMIT; END LOOP; END'")
+        read = """SELECT count(*), string_agg(DISTINCT kinds, ' ') FROM (
+            SELECT xid::text, string_agg(chr(get_byte(data, 0)), '' ORDER BY n) FILTER (WHERE get_byte(data, 0) <> ascii('R')) AS kinds
+            FROM pg_logical_slot_get_binary_changes('s', NULL, {}, 'proto_version', '1', 'publication_names', 'p')
+                 WITH ORDINALITY AS m (lsn, xid, data, n) GROUP BY 1) s"""
+        expect_equal(client.rows(read.format(3 * 5000)), [["5000", "BIC"]])
+        expect_equal(client.rows(read.format("NULL")), [[str(count - 5000), "BIC"]])
+        expect_equal(client.rows(read.format("NULL")), [["0", None]])
+
+
 def test_changes_in_sets_have_positions_of_their_own(program):
     """Large transactions commit on the leader and on a follower, beside small ones in all sets."""
     rows, rounds = 40000, 6

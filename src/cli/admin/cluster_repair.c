@@ -20,8 +20,7 @@ typedef struct LostSet {
     const char *id, *replicas, *survivor, *survivor_commit;
     const char *archive_reach, *backup_reach; /* empty: it has no backup; NULL: not known */
     const char *source;                       /* NULL: the operator must choose */
-    bool has_shards;
-
+    bool has_shards, is_log;
     bool has_store; /* the cluster lies in an object store */
 } LostSet;
 
@@ -78,8 +77,9 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
         scope_printf(
             scope,
             "SELECT id, array_to_string(replicas, ', '), survivor, survivor_last_commit, "
-            "has_shards FROM dbaspot.sets WHERE id = coalesce(%s, id) "
-            "AND (state = 'unavailable' OR state = 'repairing' AND leader IS NULL) ORDER BY id",
+            "has_shards, is_commit_log FROM dbaspot.sets WHERE id = coalesce(%s, id) "
+            "AND (state = 'unavailable' OR state = 'repairing' AND leader IS NULL) "
+            "ORDER BY is_commit_log DESC, id", /* a set waits only for logs that are in repair */
             arguments->id ? arguments->id : "NULL")));
     for (int row = 0; row < pg_client_rows_count(client); row++) {
         LostSet set = {scope_strdup(scope, pg_client_value(client, row, 0)),
@@ -90,6 +90,7 @@ static Status find_lost_sets(Ctx *ctx, Scope *scope, PgClient *client,
                        NULL,
                        arguments->from,
                        pg_client_value(client, row, 4)[0] == 't',
+                       pg_client_value(client, row, 5)[0] == 't',
                        false};
 
         array_push(scope, out, set);
@@ -166,7 +167,9 @@ static Status describe(Ctx *ctx, Scope *scope, PgClient *client, const LostSet *
                      set->id)));
     printf("Set %s has no quorum. Its replicas were on the nodes %s. It holds%s\n", set->id,
            set->replicas[0] ? set->replicas : "that were removed",
-           pg_client_rows_count(client) ? ":" : " no shards.");
+           pg_client_rows_count(client) ? ":"
+           : set->is_log ? " no shards, but as a commit log the last commits of other sets."
+                         : " no shards.");
     if (pg_client_rows_count(client))
         cluster_print_table(scope, client, headings);
     print_stake(set);
@@ -209,7 +212,8 @@ static Status check_sources(Ctx *ctx, const ClusterArguments *arguments, LostSet
                                "%s set %s: give its id, and another source with --from or --backup",
                                obstacle, set->id);
         else if (!arguments->json)
-            printf("Set %s holds no shards and is left as it is.\n", set->id);
+            printf("Set %s holds no shards and is left as it is.%s\n", set->id,
+                   set->is_log ? " If other sets wait for it, repair it --from nothing." : "");
     }
     sets->count = kept;
     return OK;

@@ -84,8 +84,8 @@ Status cluster_print_status(Ctx *ctx, Scope *scope, PgClient *client, bool json)
     cluster_print_table(scope, client, nodes);
     if (try_query(client, "SELECT id, state, leader, array_to_string(replicas, ','), "
                           "array_to_string(healthy_replicas, ','), lag, "
-                          "CASE WHEN has_shards THEN 'shards' ELSE 'nothing' END FROM dbaspot.sets "
-                          "ORDER BY id")) {
+                          "CASE WHEN has_shards THEN 'shards' WHEN is_commit_log THEN 'commit log' "
+                          "ELSE 'nothing' END FROM dbaspot.sets ORDER BY id")) {
         putchar('\n');
         cluster_print_table(scope, client, sets);
     }

@@ -17,6 +17,7 @@ struct Line {
     /* The receiver's. */
     StrBuf received, plain;
     PieceReader reader;
+    bool may_have_more;
     /* The sender's. */
     StrBuf sending;
     size_t sent_bytes;
@@ -53,6 +54,11 @@ void line_free(Line *line)
 int line_fd(const Line *line)
 {
     return line->socket.fd;
+}
+
+bool line_allow_waits(Line *line)
+{
+    return socket_wait_in_receive(line->socket.fd, LINE_POLL_MS);
 }
 
 static void cut_locked(Line *line)
@@ -105,8 +111,12 @@ static Status on_answer(Ctx *ctx, Link *link)
     if (st != OK || !found)
         return st;
     link_limit_retransmission(link);
-    if (frame.kind == FRAME_WELCOME && link_detach(link, &socket))
-        ((Dial *)link->owner)->line = line_adopt(socket);
+    if (frame.kind == FRAME_WELCOME && link_detach(link, &socket)) {
+        if (socket_wait_in_receive(socket.fd, LINE_POLL_MS))
+            ((Dial *)link->owner)->line = line_adopt(socket);
+        else
+            link_socket_close(socket);
+    }
     end_dial(link->owner);
     return OK;
 }
@@ -116,7 +126,7 @@ static void on_failed(Link *link, const Error *error UNUSED)
     end_dial(link->owner);
 }
 
-Line *line_connect(Cluster *cluster, NodeId to, Patience patience)
+Line *line_connect(Cluster *cluster, NodeId to, LinkPurpose purpose, Patience patience)
 {
     static const LinkEvents events = {.received = on_answer, .failed = on_failed};
     Dial dial = {.patience = patience};
@@ -126,7 +136,7 @@ Line *line_connect(Cluster *cluster, NodeId to, Patience patience)
         return NULL;
     uv_timer_init(&loop, &dial.timer);
     uv_timer_start(&dial.timer, on_poll, LINE_POLL_MS, LINE_POLL_MS);
-    dial.link = cluster_connect(cluster, &loop, to, LINK_CALLS, &events, &dial);
+    dial.link = cluster_connect(cluster, &loop, to, purpose, &events, &dial);
     uv_run(&loop, UV_RUN_DEFAULT);
     int busy = uv_loop_close(&loop);
     ASSERT(busy == 0);
@@ -208,6 +218,20 @@ bool line_send(Line *line, PieceHead head, Str message, Patience patience)
     return is_open;
 }
 
+void line_post(Line *line, PieceHead head, Str message)
+{
+    ByteReader unsent = {.rest = message};
+
+    mutex_lock(&line->mutex);
+    while (unsent.rest.len && !line->has_ended) {
+        Str bytes = bytes_take(&unsent, MIN(unsent.rest.len, PIECE_BYTES));
+
+        seal_locked(line, (PieceHead){head.stream, head.flags | (unsent.rest.len ? PIECE_MORE : 0)},
+                    bytes);
+    }
+    mutex_unlock(&line->mutex);
+}
+
 void line_send_close(Line *line, uint32_t stream)
 {
     mutex_lock(&line->mutex);
@@ -239,14 +263,15 @@ static bool unseal(Line *line, Str received)
     return is_open;
 }
 
-bool line_receive(Line *line, int timeout_ms, bool (*take)(void *arg, const Piece *piece),
-                  void *arg)
+bool line_receive(Line *line, bool waits, bool (*take)(void *arg, const Piece *piece), void *arg)
 {
     char *room = strbuf_reserve(&line->received, PIECE_BYTES);
-    int64_t count = socket_receive(line->socket.fd, room, PIECE_BYTES, timeout_ms);
+    int64_t count = waits ? socket_receive_waiting(line->socket.fd, room, PIECE_BYTES)
+                          : socket_receive(line->socket.fd, room, PIECE_BYTES, 0);
     bool is_open = count >= 0 && unseal(line, str_make(room, (size_t)count));
     ByteReader input = {.rest = strbuf_str(&line->plain)};
 
+    line->may_have_more = count == (int64_t)PIECE_BYTES;
     for (Piece piece; is_open && piece_take(&line->reader, &input, &piece);)
         is_open = take(arg, &piece);
     if (input.rest.len)
@@ -255,4 +280,9 @@ bool line_receive(Line *line, int timeout_ms, bool (*take)(void *arg, const Piec
     if (!is_open)
         line_cut(line);
     return is_open;
+}
+
+bool line_may_have_more(const Line *line)
+{
+    return line->may_have_more;
 }

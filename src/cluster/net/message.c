@@ -40,7 +40,7 @@ void hello_decode(ByteReader *reader, uint8_t version, Hello *out)
     out->protocols.newest = bytes_take_u8(reader);
     out->protocol = bytes_take_u8(reader);
     out->digest = bytes_take_u64(reader);
-    reader->bad |= out->purpose > LINK_INTRODUCE;
+    reader->bad |= out->purpose > LINK_LOOP_CALLS;
 }
 
 void peer_status_encode(StrBuf *out, const PeerStatus *status)

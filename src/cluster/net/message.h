@@ -13,9 +13,10 @@ typedef enum LinkPurpose {
     LINK_APPEND = 1,  /* log entries, apart so that they cannot delay heartbeats */
     LINK_JOIN = 2,
     LINK_SNAPSHOT = 3,
-    LINK_SESSION = 4,   /* after FRAME_WELCOME, relayed client messages instead of frames */
-    LINK_CALLS = 5,     /* after FRAME_WELCOME, a Line */
-    LINK_INTRODUCE = 6, /* to whichever member is at the address: only says where the caller is */
+    LINK_SESSION = 4,    /* after FRAME_WELCOME, relayed client messages instead of frames */
+    LINK_CALLS = 5,      /* after FRAME_WELCOME, a Line */
+    LINK_INTRODUCE = 6,  /* to whichever member is at the address: only says where the caller is */
+    LINK_LOOP_CALLS = 7, /* as LINK_CALLS, for an event loop; needs PROTOCOL_DIRECTORY_FORMAT_6 */
 } LinkPurpose;
 
 typedef struct Hello {

@@ -86,6 +86,7 @@ Status admin_write_sets(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
         writer_bool(writer, set->has_shards);
         writer_nonzero(writer, set->survivor);
         admin_write_time(writer, set->survivor_us);
+        writer_bool(writer, set->is_commit_log);
         writer_end(writer);
     }
     return OK;

@@ -9,11 +9,13 @@
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/kms/kms.h"
+#include "os/resources.h"
 #include "storage/keys/rotation.h"
 
-/* How long a rotation waits for replicas that are being opened. */
-#define OPENING_NS      INT64_C(10000000000)
-#define OPENING_POLL_NS INT64_C(20000000)
+/* How long a rotation waits for a closed replica, unless a copy makes progress. */
+#define OPENING_NS       INT64_C(10000000000)
+#define OPENING_POLL_NS  INT64_C(20000000)
+#define PROGRESS_POLL_NS INT64_C(1000000000)
 
 static void write_optional(RowWriter *writer, const char *text)
 {
@@ -134,27 +136,65 @@ done:
     return st;
 }
 
+typedef struct KeyringSearch {
+    const char *dir; /* the node's */
+    Scope *scope;    /* of the last list */
+} KeyringSearch;
+
+/* The size of the snapshots among them, which lie beside their Raft logs. */
+static uint64_t count_copied_bytes(const KeyringSearch *search, const KeyringDirs *dirs)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < dirs->count; i++) {
+        if (strstr(dirs->data[i] + strlen(search->dir), "/" NODE_RAFT_DIR "/"))
+            bytes += resources_tree_bytes(dirs->data[i]);
+    }
+    return bytes;
+}
+
 /* A cluster node has replicas closed after its start, a lost election or a snapshot. */
-static Status rotate_node(Ctx *ctx, const Node *node, RotationKind kind, bool *complete)
+static Status find_keyrings(Ctx *ctx, void *arg, KeyringDirs *out, bool *has_given_up)
 {
     Status st = OK;
-    Scope *scope = scope_open(NULL, "keyrings");
-    int64_t deadline_ns = clock_mono_ns() + OPENING_NS;
-    KeyringDirs dirs = {0};
+    KeyringSearch *search = arg;
+    Scope *scope = search->scope;
+    int64_t progress_ns = clock_mono_ns(), counted_ns = progress_ns;
+    uint64_t copied_bytes = 0;
 
-    while (node->is_clustered) {
-        TRY(add_replica(ctx, scope, node->dir, &dirs));
-        TRY(add_children(ctx, scope, scope_printf(scope, "%s/" NODE_SETS_DIR, node->dir),
-                         add_replica, &dirs));
-        if (!rotation_find_closed(&dirs) || clock_mono_ns() >= deadline_ns)
-            break;
-        TRY(host_sleep_until(ctx, clock_mono_ns() + OPENING_POLL_NS));
+    for (;;) {
+        int64_t now_ns = clock_mono_ns();
+
         scope_reset(scope);
-        dirs = (KeyringDirs){0};
+        *out = (KeyringDirs){0};
+        TRY(add_replica(ctx, scope, search->dir, out));
+        TRY(add_children(ctx, scope, scope_printf(scope, "%s/" NODE_SETS_DIR, search->dir),
+                         add_replica, out));
+        if (now_ns - counted_ns >= PROGRESS_POLL_NS) {
+            uint64_t bytes = count_copied_bytes(search, out);
+
+            if (bytes != copied_bytes)
+                progress_ns = now_ns;
+            copied_bytes = bytes;
+            counted_ns = now_ns;
+        }
+        bool are_open = !rotation_find_closed(out);
+        *has_given_up = !are_open && now_ns - progress_ns >= OPENING_NS;
+        if (are_open || *has_given_up)
+            break;
+        TRY(host_sleep_until(ctx, now_ns + OPENING_POLL_NS));
     }
-    TRY(rotation_run(ctx, node->dir, &dirs, kind, complete));
 done:
-    scope_close(scope);
+    return st;
+}
+
+static Status rotate_node(Ctx *ctx, const Node *node, RotationKind kind, bool *complete)
+{
+    KeyringSearch search = {node->dir, scope_open(NULL, "keyrings")};
+    KeyringFinder finder = {find_keyrings, &search};
+    Status st = rotation_run(ctx, node->dir, node->is_clustered ? &finder : NULL, kind, complete);
+
+    scope_close(search.scope);
     return st;
 }
 

@@ -18,10 +18,18 @@ typedef struct SlotCall {
     Ctx *ctx;
     Scope *scope;
     const Datum *args;
-    bool consumes; /* the changes that it reads */
     ARRAY(Datum) values;
     uint32_t rows_count;
 } SlotCall;
+
+/* The result of reading a slot, in the form of SlotReader.messages. As rows of values, the messages
+   of small transactions would take several times the memory. */
+typedef struct Changes {
+    ARRAY(Str) parts;
+    uint32_t next_part;
+    ByteReader unsent; /* of the part before that */
+    uint32_t xid;      /* of the last Begin message that was sent */
+} Changes;
 
 static Datum lsn_datum(uint64_t lsn)
 {
@@ -100,29 +108,16 @@ static Status take_options(SlotCall *call, AstSenderCommand *out)
 }
 
 /* Stops the reader after the first commit at which there are enough rows. */
-static Status add_messages(SlotCall *call, SlotReader *reader, Datum *xid)
+static Status add_messages(SlotCall *call, SlotReader *reader, Changes *changes)
 {
     Status st = OK;
     const Datum *rows_max = &call->args[2];
-    ByteReader messages = {0};
+    ByteReader messages = {.rest = strbuf_str(&reader->messages)};
     void *copy;
 
-    if (reader->messages.len == 0)
-        return OK;
-    TRY(scope_alloc_data(call->ctx, call->scope, reader->messages.len, &copy));
-    messages.rest =
-        str_make(memcpy(copy, reader->messages.ptr, reader->messages.len), reader->messages.len);
     while (messages.rest.len) {
         uint64_t lsn = bytes_take_u64(&messages);
         Str message = bytes_take_str(&messages);
-        if (*message.ptr == 'B')
-            xid->int64 = __builtin_bswap32(
-                bytes_take_u32(&(ByteReader){.rest = {message.ptr + message.len - 4, 4}}));
-        array_push(call->scope, &call->values, lsn_datum(lsn));
-        array_push(call->scope, &call->values, *xid);
-        array_push(
-            call->scope, &call->values,
-            (Datum){.type = sql_type(OID_BYTEA), .string = strview_make(message.ptr, message.len)});
         if (++call->rows_count >= (uint32_t)rows_max->int32 && *message.ptr == 'C' &&
             !rows_max->is_null && rows_max->int32 > 0) {
             reader->done_ts = lsn;
@@ -130,16 +125,21 @@ static Status add_messages(SlotCall *call, SlotReader *reader, Datum *xid)
             break;
         }
     }
+    size_t bytes = reader->messages.len - messages.rest.len;
+    if (bytes == 0)
+        return OK;
+    TRY(scope_alloc_data(call->ctx, call->scope, bytes, &copy));
+    array_push(call->scope, &changes->parts,
+               str_make(memcpy(copy, reader->messages.ptr, bytes), bytes));
 done:
     return st;
 }
 
-static Status read_changes(SlotCall *call)
+static Status read_changes(SlotCall *call, bool consumes, Changes *out)
 {
     Status st = OK;
     Scope *scope = scope_open(call->scope, "slot reader");
     Timestamp limit_ts = limit_of(call);
-    Datum xid = {.type = sql_type(OID_XID)};
     AstSenderCommand start = {0};
     SlotReader *reader;
 
@@ -147,10 +147,10 @@ static Status read_changes(SlotCall *call)
     TRY(slot_reader_open(call->ctx, scope, call->session, &start, &reader));
     do {
         TRY(slot_reader_step(call->ctx, reader, limit_ts));
-        TRY(add_messages(call, reader, &xid));
+        TRY(add_messages(call, reader, out));
     } while (reader->has_more);
     reader->slot.confirmed_ts = reader->done_ts;
-    if (call->consumes)
+    if (consumes)
         TRY(slot_update(call->ctx, session_node(call->session), &reader->slot,
                         call->rows_count > 0));
 done:
@@ -161,11 +161,8 @@ done:
 static Status run(Session *session, FuncCall *function, const Datum *arg,
                   Status (*body)(SlotCall *call), FuncRows *out)
 {
-    SlotCall call = {.session = session,
-                     .ctx = function->ctx,
-                     .scope = function->state_scope,
-                     .args = arg,
-                     .consumes = function->func->variant};
+    SlotCall call = {
+        .session = session, .ctx = function->ctx, .scope = function->state_scope, .args = arg};
     Status st = session_is_on_loop(session) ? STATUS_TO_POOL : body(&call);
 
     *out = (FuncRows){call.values.data, call.rows_count};
@@ -182,9 +179,50 @@ Status stream_advance_slot(Session *session, FuncCall *call, const Datum *arg, F
     return run(session, call, arg, advance, out);
 }
 
-Status stream_read_changes(Session *session, FuncCall *call, const Datum *arg, FuncRows *out)
+/* False if no message is left. */
+static bool put_message(Changes *changes, Batch *out)
 {
-    return run(session, call, arg, read_changes, out);
+    if (changes->unsent.rest.len == 0) {
+        if (changes->next_part == changes->parts.count)
+            return false;
+        changes->unsent.rest = changes->parts.data[changes->next_part++];
+    }
+    uint64_t lsn = bytes_take_u64(&changes->unsent);
+    Str message = bytes_take_str(&changes->unsent);
+    uint32_t row = out->rows_count++;
+
+    if (*message.ptr == 'B')
+        changes->xid = __builtin_bswap32(
+            bytes_take_u32(&(ByteReader){.rest = {message.ptr + message.len - 4, 4}}));
+    vector_flat(&out->columns[0], StrView)[row] = lsn_value(lsn);
+    vector_flat(&out->columns[1], int64_t)[row] = changes->xid;
+    vector_flat(&out->columns[2], StrView)[row] = strview_make(message.ptr, message.len);
+    return true;
+}
+
+/* The first call reads all changes. The variant consumes them. */
+Status stream_read_changes(FuncCall *function, const Datum *args, uint32_t args_count, Batch *out,
+                           bool *done)
+{
+    Status st = OK;
+    Changes *changes = function->state;
+
+    if (changes == NULL) {
+        function->state = changes = scope_new(function->state_scope, Changes);
+        function->args_count = args_count;
+        TRY(func_check_session(function));
+        SlotCall call = {.session = function->session->session,
+                         .ctx = function->ctx,
+                         .scope = function->state_scope,
+                         .args = args};
+        if (session_is_on_loop(call.session))
+            return STATUS_TO_POOL;
+        TRY(read_changes(&call, function->func->variant, changes));
+    }
+    while (out->rows_count < BATCH_ROWS_MAX && !*done)
+        *done = !put_message(changes, out);
+done:
+    return st;
 }
 
 /* The slot of a standby, or a logical one. The variant runs on followers too, which cannot change

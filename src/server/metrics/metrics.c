@@ -26,7 +26,7 @@ typedef struct Sources {
     uint32_t node, nodes, live_nodes;
     ClusterHealth health; /* its figures only */
     uint32_t led_sets;
-    uint64_t row_calls;
+    uint64_t row_calls, leader_calls;
     double standby_lag_s, archive_lag_s;
     EdgeStatus edge;
     int64_t edge_lag_s;
@@ -95,6 +95,7 @@ static void read_cluster(ServerCluster *host, Sources *out)
     for (uint32_t i = 0; i < health->sets_count; i++)
         out->led_sets += health->sets[i].leader == view.self;
     out->row_calls = shard_row_calls_count(host->shards);
+    out->leader_calls = shard_leader_calls_count(host->shards);
     out->archive_lag_s = shard_archive_lag_seconds(host->shards);
     scope_close(scope);
 }

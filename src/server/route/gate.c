@@ -456,7 +456,7 @@ bool route_awaits_answer(const Conn *conn)
     if (conn->has_answer || conn->wants_close)
         return false;
     if (conn->phase == CONN_WAIT)
-        return conn->route->errand.stream != NULL;
+        return conn->route->errand.until_ns != 0;
     return conn->phase == CONN_RELAYED && relay->awaited == 'S' && relay->departure.len &&
            !relay->is_answered;
 }
@@ -508,12 +508,13 @@ int64_t route_deadline_ns(const Conn *conn)
     int64_t at_ns = MIN(route->deadline_ns ? route->deadline_ns : INT64_MAX,
                         route->twin.poll_ns ? route->twin.poll_ns : INT64_MAX);
 
-    return route->errand.stream ? MIN(at_ns, route->errand.until_ns) : at_ns;
+    return errand_has_deadline(&route->errand) ? MIN(at_ns, route->errand.until_ns) : at_ns;
 }
 
 void route_timeout(Conn *conn)
 {
-    if (route_deadline_ns(conn) == conn->route->errand.until_ns) {
+    if (errand_has_deadline(&conn->route->errand) &&
+        route_deadline_ns(conn) == conn->route->errand.until_ns) {
         errand_resume(conn, (Str){0});
         return;
     }

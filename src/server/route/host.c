@@ -111,9 +111,9 @@ static Status on_lead(void *arg, Ctx *ctx)
     return shard_lead(ctx, ((Server *)arg)->cluster->shards);
 }
 
-static void on_calls(void *arg, LinkSocket socket, NodeId from)
+static void on_calls(void *arg, LinkSocket socket, NodeId from, bool is_for_loop)
 {
-    shard_accept(((Server *)arg)->cluster->shards, socket, from);
+    shard_accept(((Server *)arg)->cluster->shards, socket, from, is_for_loop);
 }
 
 static const char *vetoes_removal(void *arg, NodeId id)
@@ -193,7 +193,7 @@ static void follow_view(Loop *loop)
     mutex_unlock(&host->mutex);
     if (loop == loop->server->loops)
         note_leader(host, &view);
-    shard_mark_event_loop();
+    loop_calls_open(loop);
     trunks_check_nodes(loop);
     for (Conn *conn = loop->conns; conn; conn = conn->next) {
         if (conn->is_closing)
@@ -240,6 +240,7 @@ void loop_cluster_retry(Loop *loop)
 void loop_cluster_close(Loop *loop)
 {
     trunks_close(loop);
+    errands_close(loop);
     release_node(loop);
 }
 

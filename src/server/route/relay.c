@@ -13,6 +13,8 @@
 #define GRACES_MAX        (RELEASE_NS / GRACE_NS)
 #define BUFFER_BYTES_KEPT ((size_t)32 << 10)
 #define STAYS_MAX         64u
+/* From this value of Relay.scatter on, a scattered visit makes the next transactions stay. */
+#define SCATTER_LIMIT     3u
 
 static uint32_t twin_of(NodeId node)
 {
@@ -213,6 +215,21 @@ void relay_note_ready(Conn *conn, char status)
         route_set_busy(conn, session_is_bound(conn->session));
 }
 
+/* A node that has more clients than it has twins relays even scattered transactions, since that
+   spreads the work of running them. */
+static void judge_visit(Conn *conn)
+{
+    Relay *relay = &conn->route->relay;
+    const Server *server = conn->loop->server;
+
+    relay->stays /= 2;
+    relay->scatter =
+        relay->is_scattered ? MIN(relay->scatter + 1, SCATTER_LIMIT) : relay->scatter / 2;
+    if (relay->scatter >= SCATTER_LIMIT &&
+        atomic_load(&server->relayed_conns_count) >= server_count_clients(server))
+        relay->stays_left = STAYS_MAX;
+}
+
 static void note_ready(Conn *conn, char status)
 {
     Relay *relay = &conn->route->relay;
@@ -224,7 +241,7 @@ static void note_ready(Conn *conn, char status)
     if (!relay->is_visit) /* the leader has all of its transaction */
         route_set_busy(conn, false);
     if (status == 'I' && relay->is_visit)
-        relay->stays /= 2;
+        judge_visit(conn);
     if (status == 'I' && !relay->is_bound)
         come_home(conn);
     if (conn->shutdown_ns)
@@ -243,6 +260,7 @@ static Status take_state(Ctx *ctx, Conn *conn, WireReader *payload)
         memcpy(relay->savepoint, savepoint.ptr, bytes);
         relay->savepoint[bytes] = '\0';
     }
+    relay->is_scattered = flags & TWIN_IS_SCATTERED;
     relay->is_bound = flags & TWIN_IS_BOUND;
     if (relay->is_bound && relay->is_visit) { /* it is the leader's, and the session stays there */
         relay->is_visit = false;

@@ -73,6 +73,12 @@ bool route_rewind(Conn *conn);
 bool route_mutes_bind(Conn *conn);
 bool route_mutes_copy(Conn *conn);
 
+/* calls.c, on the loop's thread: before it sleeps, and when it has stopped. */
+void loop_calls_flush(void);
+/* loop_resume_woken must follow. */
+void loop_calls_resume(const Loop *loop);
+void loop_calls_close(void);
+
 /* errand.c: after every step on the loop. True: the statement waits, in place of going to the
    pool. */
 bool route_runs_errand(Conn *conn, SessionStep step);

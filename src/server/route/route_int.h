@@ -8,6 +8,7 @@
 #define DBASPOT_SERVER_ROUTE_ROUTE_INT_H
 
 #include "cluster/cluster.h"
+#include "os/alarm.h"
 #include "server/route/route.h"
 #include "server/route/trunk.h"
 #include "session/route/route.h"
@@ -39,7 +40,11 @@ typedef enum RelayFlags { RELAY_IS_VISIT = 1, RELAY_FROM_LEADER = 2 } RelayFlags
 typedef enum ReturnFlags { RETURN_MUTES_BIND = 1, RETURN_MUTES_COPY = 2 } ReturnFlags;
 
 /* In front of a twin's RELAY_STATE. With the second, its innermost savepoint follows. */
-typedef enum TwinFlags { TWIN_IS_BOUND = 1, TWIN_ALLOWS_SHORTCUTS = 2 } TwinFlags;
+typedef enum TwinFlags {
+    TWIN_IS_BOUND = 1,
+    TWIN_ALLOWS_SHORTCUTS = 2,
+    TWIN_IS_SCATTERED = 4, /* see session_is_scattered; release 0.2.0 ignores it */
+} TwinFlags;
 
 /* The end at the client's node. */
 typedef struct Relay {
@@ -48,6 +53,7 @@ typedef struct Relay {
     int64_t retry_ns;               /* no new stream to the leader before then */
     /* After a visit that was in vain, so many transactions stay; the number doubles each time. */
     uint32_t stays, stays_left;
+    uint32_t scatter; /* each scattered visit adds one, and each other one halves it */
     /* While the phase is CONN_RELAYED. */
     Stream *stream;
     StrBuf departure;  /* the state that left, until the first ReadyForQuery */
@@ -55,7 +61,7 @@ typedef struct Relay {
     char status;       /* of the transaction, as the client knows it */
     char awaited;      /* the Query or Sync whose ReadyForQuery is due; 0: none */
     bool in_flight, is_answered, is_copying, is_bound;
-    bool is_visit, is_leaving;
+    bool is_visit, is_leaving, is_scattered;
     bool is_parked;        /* the node is being rebased, and what the twin sends waits */
     bool repeats_bind;     /* `unanswered` begins with a Bind that is muted */
     uint32_t copies_ended; /* ahead of their CopyInResponse */
@@ -71,16 +77,25 @@ typedef struct Twin {
     Stream *stream; /* NULL: it has failed */
     bool has_left;  /* it has said goodbye */
     bool is_visit, is_from_leader;
+    uint32_t requests_count; /* that it has answered in this transaction */
+    bool is_scattered;       /* as of the last of them before the transaction's end */
     bool is_leaving;
     StrBuf unrun;    /* what has arrived since */
     int64_t poll_ns; /* of a visit; 0: none */
 } Twin;
 
-/* A call that a waiting statement needs. */
+/* A call or a pause that a waiting statement needs. */
 typedef struct Errand {
     Stream *stream; /* NULL: none */
     int64_t until_ns;
+    Conn *next_paused, **paused_link; /* the link is NULL unless it pauses */
 } Errand;
+
+/* A pause has an alarm instead. */
+static inline bool errand_has_deadline(const Errand *errand)
+{
+    return errand->until_ns && !errand->paused_link;
+}
 
 struct ConnRoute {
     NodeId origin; /* of a twin: the client's node */
@@ -125,6 +140,14 @@ struct LoopCluster {
     Trunk *trunks;
     Stream *closed_streams;
     bool needs_flush;
+    /* See errand.c. The alarm is opened for the first pause. */
+    Conn *paused;
+    bool has_alarm;
+    Alarm alarm;
+    uv_poll_t alarm_poll;
+    int64_t alarm_ns; /* 0: it is not set */
+    /* See calls.c. */
+    bool has_entered;
 };
 
 struct ServerCluster {
@@ -204,8 +227,12 @@ bool shortcut_take(Conn *conn);
 Loop *spread_add_trunk(Server *server, NodeId from);
 void spread_remove_trunk(Server *server, NodeId from);
 
+/* calls.c. Opening again does nothing. */
+void loop_calls_open(Loop *loop);
+
 /* errand.c */
 void errand_end(Conn *conn);
+void errands_close(Loop *loop);
 /* The statement starts again; `answer` may be empty. */
 void errand_resume(Conn *conn, Str answer);
 

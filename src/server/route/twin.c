@@ -226,6 +226,8 @@ bool twin_receive(Conn *conn, Str message)
         FAIL(&ctx, E_PROTOCOL_VIOLATION, "no relayed session is open");
     else
         TRY(session_import(&ctx, conn->session, 0, payload.rest));
+    conn->route->twin.requests_count = 0;
+    conn->route->twin.is_scattered = false;
     plan_poll(conn, false);
 done:
     conn->in_at += message.len;
@@ -241,18 +243,24 @@ done:
 
 void twin_send_state(Conn *conn)
 {
+    Twin *twin = &conn->route->twin;
+    bool rests = session_transaction_status(conn->session) == 'I';
     size_t start = wire_begin(&conn->out, RELAY_STATE);
     bool is_bound = session_is_bound(conn->session);
     Str savepoint;
     bool allows = session_allows_shortcuts(conn->session, &savepoint);
 
-    bytes_put_u8(&conn->out, (is_bound ? TWIN_IS_BOUND : 0) | (allows ? TWIN_ALLOWS_SHORTCUTS : 0));
+    twin->requests_count++;
+    if (twin->is_visit && !rests) /* at least its COMMIT follows */
+        twin->is_scattered = session_is_scattered(conn->session, twin->requests_count + 1);
+    bytes_put_u8(&conn->out, (is_bound ? TWIN_IS_BOUND : 0) | (allows ? TWIN_ALLOWS_SHORTCUTS : 0) |
+                                 (twin->is_scattered ? TWIN_IS_SCATTERED : 0));
     if (allows)
         wire_put_text(&conn->out, savepoint);
     session_export(conn->session, 0, false, false, &conn->out);
     wire_end(&conn->out, start);
-    conn->route->twin.is_visit &= !is_bound;
-    plan_poll(conn, session_transaction_status(conn->session) == 'I');
+    twin->is_visit &= !is_bound;
+    plan_poll(conn, rests);
 }
 
 void twin_say_goodbye(Conn *conn)

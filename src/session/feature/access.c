@@ -31,6 +31,14 @@ Catalog *session_catalog(const Session *session)
     return session->catalog;
 }
 
+uint64_t session_plan_epoch(Session *session)
+{
+    if (session->search_path_stale ||
+        session->search_path_version != catalog_version(session->catalog))
+        session_check_names(session);
+    return session->plan_epoch;
+}
+
 Oid session_database_oid(const Session *session)
 {
     return session->database;

@@ -89,6 +89,8 @@ bool session_awaits_repeatable_snapshot(const Session *session);
 
 /* The session's thread. */
 void session_bind_env(Session *session, BindEnv *env, SqlType *params, uint32_t params_count);
+/* Identifies the role, the search path and the planner's settings. */
+uint64_t session_plan_epoch(Session *session);
 void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *params,
                       uint32_t params_count, ExecEnv *out);
 /* By search path or schema; NULL if there is none (no error is raised). */

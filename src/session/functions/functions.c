@@ -9,6 +9,7 @@
 #include "func/datum_kernel.h"
 #include "monitor/cluster_activity.h"
 #include "monitor/replication.h"
+#include "session/monitor/figures.h"
 #include "session/route/cursors.h"
 #include "session/session_cursor.h"
 #include "session/session_int.h"
@@ -303,13 +304,15 @@ done:
     return st;
 }
 
-Status session_usage_reset(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
+Status session_usage_reset(Session *session, FuncCall *call, const Datum *arg UNUSED,
                            Datum *out UNUSED)
 {
-    usage_reset(session->node->usage, session->database, OID_INVALID);
+    Status st = cluster_figures_reset_usage(call->ctx, call->scope, session_figures(session),
+                                            session->database, OID_INVALID);
+
     usage_add(&session->usage.counters, 0, USAGE_LAST_RESET,
               (uint64_t)session->info.statement_start_us);
-    return OK;
+    return st;
 }
 
 static const Declaration declarations[] = {

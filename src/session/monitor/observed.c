@@ -6,6 +6,7 @@
 
 #include "monitor/cluster_activity.h"
 #include "monitor/vacate.h"
+#include "session/monitor/figures.h"
 #include "session/session_int.h"
 #include "sql/text_hash.h"
 
@@ -153,14 +154,16 @@ void session_count_statement(Session *session, int64_t ns)
 Status session_write_statements(Session *session, Ctx *ctx, RowWriter *writer)
 {
     Observer asks = session_observer(session);
+    StatementStats *stats;
 
     statement_stats_tell(session->node->statements, &session->tally);
-    return statement_stats_write(ctx, session->node->statements, &asks, writer);
+    Status st =
+        cluster_figures_statements(ctx, writer_scope(writer), session_figures(session), &stats);
+    return st == OK ? statement_stats_write(ctx, stats, &asks, writer) : st;
 }
 
-Status session_reset_statements(Session *session, FuncCall *call UNUSED, const Datum *arg UNUSED,
+Status session_reset_statements(Session *session, FuncCall *call, const Datum *arg UNUSED,
                                 Datum *out UNUSED)
 {
-    statement_stats_reset(session->node->statements);
-    return OK;
+    return cluster_figures_reset_statements(call->ctx, call->scope, session_figures(session));
 }

@@ -8,6 +8,7 @@
 #include "catalog/view_keys.h"
 #include "func/datum_kernel.h"
 #include "os/incident.h"
+#include "session/monitor/figures.h"
 #include "session/session_int.h"
 
 void session_usage_flush(SessionUsage *usage)
@@ -24,7 +25,8 @@ void session_usage_end(SessionUsage *usage, bool committed)
 }
 
 typedef struct UsageWalk {
-    UsageStats *stats;
+    FigureSources node;
+    U64Map *asked; /* of the other nodes */
     RowWriter *writer;
     ChecksumFailures failures; /* of the whole node */
 } UsageWalk;
@@ -34,7 +36,7 @@ static bool write_object(void *arg, const Object *object)
     const UsageWalk *walk = arg;
     uint64_t counters[USAGE_COUNTERS];
 
-    usage_read(walk->stats, object->oid, counters);
+    cluster_figures_read_usage(walk->node, walk->asked, object->oid, counters);
     writer_int(walk->writer, object->oid);
     for (UsageCounter counter = USAGE_SEQ_SCANS; counter < USAGE_COUNTERS; counter++) {
         if (counter >= USAGE_LAST_VACUUM && counters[counter] == 0)
@@ -50,15 +52,28 @@ static bool write_object(void *arg, const Object *object)
     return true;
 }
 
-Status session_usage_write(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
+static bool list_object(void *oids, const Object *object)
 {
-    UsageWalk walk = {session->node->usage, writer,
-                      incidents_checksum_failures(session->node->dir)};
+    bytes_put_u32(oids, object->oid);
+    return true;
+}
 
-    view_each(writer, OBJECT_DATABASE, write_object, &walk);
-    view_each(writer, OBJECT_TABLE, write_object, &walk);
-    view_each(writer, OBJECT_INDEX, write_object, &walk);
-    return OK;
+Status session_usage_write(Session *session, Ctx *ctx, RowWriter *writer)
+{
+    static const ObjectKind kinds[] = {OBJECT_DATABASE, OBJECT_TABLE, OBJECT_INDEX};
+    UsageWalk walk = {.node = session_figures(session),
+                      .writer = writer,
+                      .failures = incidents_checksum_failures(session->node->dir)};
+    StrBuf oids = {0};
+
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        view_each(writer, kinds[i], list_object, &oids);
+    Status st = cluster_figures_ask_usage(ctx, writer_scope(writer), walk.node, strbuf_str(&oids),
+                                          &walk.asked);
+    for (size_t i = 0; st == OK && i < ARRAY_COUNT(kinds); i++)
+        view_each(writer, kinds[i], write_object, &walk);
+    strbuf_free(&oids);
+    return st;
 }
 
 /* NULL unless it belongs to the session's database. */
@@ -80,6 +95,20 @@ static Status return_call_figure(uint64_t calls, uint64_t value, Datum *out)
     return OK;
 }
 
+/* Once for the statement, which usually goes through all routines. */
+static Status ask_for_routines(const Session *session, FuncCall *call)
+{
+    StrBuf oids = {0};
+    U64Map *asked;
+
+    catalog_each(session->catalog, OBJECT_ROUTINE, list_object, &oids);
+    Status st = cluster_figures_ask_usage(call->ctx, call->state_scope, session_figures(session),
+                                          strbuf_str(&oids), &asked);
+    call->state = st == OK ? asked : NULL;
+    strbuf_free(&oids);
+    return st;
+}
+
 /* In this function and the next two, the variant is the UsageCounter. */
 Status session_usage_of_routine(Session *session, FuncCall *call, const Datum *arg, Datum *out)
 {
@@ -87,7 +116,10 @@ Status session_usage_of_routine(Session *session, FuncCall *call, const Datum *a
 
     if (own_object(session, arg) == NULL)
         return kernel_return_null(out);
-    usage_read(session->node->usage, (Oid)arg->int64, counters);
+    Status st = call->state ? OK : ask_for_routines(session, call);
+    if (st != OK)
+        return st;
+    cluster_figures_read_usage(session_figures(session), call->state, (Oid)arg->int64, counters);
     return return_call_figure(counters[USAGE_CALLS], counters[call->func->variant], out);
 }
 
@@ -120,12 +152,15 @@ Status session_usage_current_of_relation(Session *session, FuncCall *call, const
     return OK;
 }
 
-Status session_usage_reset_object(Session *session, FuncCall *call UNUSED, const Datum *arg,
+Status session_usage_reset_object(Session *session, FuncCall *call, const Datum *arg,
                                   Datum *out UNUSED)
 {
+    Status st = OK;
+
     if (own_object(session, arg))
-        usage_reset(session->node->usage, session->database, (Oid)arg->int64);
+        st = cluster_figures_reset_usage(call->ctx, call->scope, session_figures(session),
+                                         session->database, (Oid)arg->int64);
     usage_add(&session->usage.counters, 0, USAGE_LAST_RESET,
               (uint64_t)session->info.statement_start_us);
-    return OK;
+    return st;
 }

@@ -65,6 +65,8 @@ typedef struct NestedQuery {
     Str text;
     const AstNode *ast;
     struct NestedPlan *plan;
+    /* Names a statement of a PL/pgSQL routine on all nodes; see literals.h. 0: it is none. */
+    uint64_t identity;
     Oid integer_type; /* of its value, if nested_integer applies; else 0 */
     /* May be set if it runs once, and its variables are these values as $1 and so on. */
     const Datum *arguments;

@@ -8,7 +8,9 @@
 #include "exec/eval/assignment.h"
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
+#include "session/nested/literals.h"
 #include "session/open_query.h"
+#include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/route/move.h"
 #include "session/run/lifecycle.h"
@@ -19,6 +21,7 @@
 #include "sql/optimise/partition_trial.h"
 #include "sql/plan/custom_plan.h"
 #include "sql/plan/effects.h"
+#include "sql/plan/literal_context.h"
 #include "sql/plan/partition.h"
 #include "sql/plan/traits.h"
 #include "sql/plan/validity.h"
@@ -44,7 +47,8 @@ typedef struct NestedPlan {
     const IntegerExpr *integer;
     PointQuery *point;
     LockStamp locks;
-    bool needs_leader; /* in a cluster with shards */
+    bool needs_leader;              /* in a cluster with shards */
+    const TypeIoContext *read_with; /* the settings that its literals need; NULL: any */
     SplitAssignment assignment;
     CustomPlanning planning;
     uint32_t custom_misses;
@@ -153,6 +157,17 @@ static NestedPlan *new_plan(const Execution *e, BindEnv *env)
     return plan;
 }
 
+static Status bind_plan(const Execution *e, NestedPlan *plan, BindEnv *env)
+{
+    Scope *scope = plan->statement.scope;
+    bool follows_session;
+    Status st = literals_bind(e->session, scope, env, e->query, &plan->statement, &follows_session);
+
+    if (follows_session)
+        plan->read_with = memcpy(scope_new(scope, TypeIoContext), env->io, sizeof *env->io);
+    return st;
+}
+
 /* What follows binding. */
 static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *env)
 {
@@ -235,7 +250,7 @@ static Status make_plan(Execution *e)
         return OK;
     NestedPlan *plan = new_plan(e, &env);
     Scope *scope = plan->statement.scope;
-    st = sql_bind_to_run(&session->ctx, scope, &env, e->query->ast, &plan->statement);
+    st = bind_plan(e, plan, &env);
     if (st != OK && session_coordinates(session)) { /* it may name one of the leader's files */
         error_clear(&session->ctx);
         st = move_to_leader(session, &session->ctx);
@@ -298,8 +313,8 @@ static NestedPlan *choose_plan(const Execution *e, NestedPlan *generic)
         array_push(scope, &plan->variables, refs->data[i]);
     }
     env.param_values = values;
-    if (sql_bind_to_run(&session->ctx, scope, &env, e->query->ast, &plan->statement) != OK ||
-        plan->variables.count != refs->count || finish_plan(e, plan, &env) != OK || plan->scalars ||
+    if (bind_plan(e, plan, &env) != OK || plan->variables.count != refs->count ||
+        finish_plan(e, plan, &env) != OK || plan->scalars ||
         plan->needs_leader != generic->needs_leader ||
         !(planning.is_atypical ||
           (spares_locks && custom_plan_locks_less(&plan->statement, &generic->statement)) ||
@@ -357,6 +372,7 @@ done:
 static inline bool is_current(const Session *session, const NestedPlan *plan)
 {
     return plan->epoch == session->plan_epoch &&
+           (!plan->read_with || literal_settings_equal(plan->read_with, &session->io)) &&
            plan_is_current(&plan->statement, session->catalog);
 }
 
@@ -546,15 +562,19 @@ static Status execute(const Execution *e, const NestedPlan *plan, const Snapshot
         return nested_keep_rows(result, &session->ctx, &found);
     }
     bool is_paced = result->pace != PACE_AT_ONCE && ast_is(e->query->ast, AST_SELECT);
+    bool is_cursor = is_paced && ((const AstSelect *)e->query->ast)->for_cursor;
     if (is_paced && move_is_possible(session) &&
-        (((const AstSelect *)e->query->ast)->for_cursor ? open_query_pays(session, &plan->statement)
-                                                        : exec_stream_matters(&plan->statement)))
+        (is_cursor ? open_query_pays(session, &plan->statement)
+                   : exec_stream_matters(&plan->statement)))
         TRY(move_to_leader(session, &session->ctx)); /* which computes rows on demand */
-    if (is_paced && open_query_suits(session, &plan->statement))
+    if (is_cursor ? open_query_suits_cursor(session, &plan->statement)
+                  : is_paced && open_query_suits(session, &plan->statement))
         return open_on_demand(e, plan, snapshot, result);
     session_exec_env(session, snapshot, params, plan->variables.count, &env);
     env.wants_first_rows = ast_is(e->query->ast, AST_SELECT) && stops_early(result);
-    TRY(exec_run(&session->ctx, e->scope, &plan->statement, &env, &sink, &result->count));
+    st = exec_run(&session->ctx, e->scope, &plan->statement, &env, &sink, &result->count);
+    if (is_cursor)
+        st = cursors_defer_error(session, st);
 done:
     return st;
 }

@@ -26,6 +26,7 @@ typedef struct NestedState {
     bool applies_change;  /* see nested_begin_change */
     StrMap *epochs;       /* role, search path and planner settings -> plan_epoch */
     struct RoutineCache *cache;
+    struct LiteralReadings *readings;  /* see literals.h; NULL: none */
     struct ObjectAddresses *addresses; /* of this transaction; NULL until they are needed */
 } NestedState;
 

@@ -9,6 +9,7 @@
 #include "session/session_cursor.h"
 #include "session/session_int.h"
 #include "sql/parse/parse.h"
+#include "sql/statement.h"
 
 #include <stdlib.h>
 
@@ -74,13 +75,11 @@ static void add_relations(const Session *session, Scope *scope, const Oid *oids,
 }
 
 /* The relations of the calling statements, if this statement could change how rows are stored. */
-static Objects relations_in_use(Session *session, Scope *scope, AstKind kind)
+static Objects relations_in_use(Session *session, Scope *scope, const AstNode *statement)
 {
     Objects used = {0};
 
-    if (kind != AST_ALTER_TABLE && kind != AST_DROP && kind != AST_TRUNCATE &&
-        kind != AST_CLUSTER && kind != AST_CREATE_INDEX && kind != AST_REFRESH &&
-        kind != AST_CREATE_TABLE_AS && kind != AST_EXPLAIN)
+    if (!statement_may_change_storage(statement))
         return used;
     catalog_refresh(session->catalog);
     catalog_pin(session->catalog, scope);
@@ -114,7 +113,7 @@ Status nested_run_utility(Session *session, const NestedQuery *query, Variables 
     TRY(check_allowed(session, query->ast));
     if (!cursors_is_own(session, query->ast))
         TRY(move_to_leader(session, &session->ctx));
-    Objects used = relations_in_use(session, result->scope, query->ast->kind);
+    Objects used = relations_in_use(session, result->scope, query->ast);
     Run run = {.scope = scope_open(result->scope, "nested statement"),
                .text = query->text,
                .ast = query->ast,

@@ -14,6 +14,7 @@
 #include "catalog/table_shards.h"
 #include "exec/referential/referential.h"
 #include "os/clock.h"
+#include "session/open_query.h"
 #include "session/route/cursors.h"
 #include "session/route/move.h"
 #include "session/session_concurrency.h"
@@ -261,6 +262,9 @@ static RowOp expected_row(const PlannedStatement *statement)
 
 static void describe(Session *session, const PlannedStatement *plan)
 {
+    bool may_copy = settings_int(session->settings, SETTING_FAST_PATHS) != FAST_PATHS_OFF;
+
+    txn_allow_shard_copies(session->txn, may_copy ? session_work_mem(session) : 0);
     txn_note_small_statement(session->txn, plan->is_small);
     if (!plan->reads_only && txn_isolation(session->txn) == ISOLATION_READ_COMMITTED)
         txn_expect_row(session->txn, expected_row(plan));
@@ -478,6 +482,7 @@ Status delegation_end(Session *session, Status st)
     txn_note_small_statement(session->txn, false);
     if (session->nested.frame)
         return st;
+    txn_drop_shard_copies(session->txn);
     if (st == OK && session_coordinates(session))
         st = txn_fix_delegated_snapshot(&session->ctx, session->txn);
     txn_offer_route(session->txn, false);

@@ -9,6 +9,7 @@
 #include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/session_replay.h"
+#include "sql/plan/partition.h"
 #include "txn/drawn.h"
 
 /* Few, since it may be the statement that makes the leaders fail. A node that stops hands over its
@@ -40,9 +41,18 @@ static bool is_lone_insert(const Session *session, const PlannedStatement *plan)
            plan->plan->modify.kind == MODIFY_INSERT && plan->tables_count == 1;
 }
 
+/* Binding partitions late is no reason to plan the statement again on another node. */
+static bool calls_routines(const PlannedStatement *plan)
+{
+    const Plan *top = plan->plan;
+    const PartitionRouting *routing = top && top->kind == PLAN_MODIFY ? top->modify.routing : NULL;
+
+    return plan->runs_routines && !(routing && routing->expects_no_routines);
+}
+
 void move_offer(Session *session, const Run *run, const PlannedStatement *plan)
 {
-    bool is_worth = !plan || plan->runs_routines ||
+    bool is_worth = !plan || calls_routines(plan) ||
                     (plan->is_small && !plan->is_short && !is_lone_insert(session, plan));
 
     txn_offer_route(session->txn, is_worth && may_steer(session, run) &&

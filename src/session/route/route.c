@@ -14,6 +14,7 @@
 #include "session/session_int.h"
 #include "sql/plan/traits.h"
 #include "sql/plan/validity.h"
+#include "txn/remote.h"
 #include "txn/replica.h"
 
 /* A longer Parse goes to the leader unread, which saves parsing it twice. */
@@ -231,6 +232,13 @@ bool session_can_move(const Session *session)
 bool session_is_distributed(const Session *session)
 {
     return session_coordinates(session) || session->routing.has_arrived;
+}
+
+bool session_is_scattered(const Session *session, uint32_t requests_count)
+{
+    BranchCalls calls = session->txn ? txn_count_branch_calls(session->txn) : (BranchCalls){0};
+
+    return calls.remote_count > 0 && calls.local_count <= requests_count / 2;
 }
 
 static bool leader_is_fresh(const Session *session)

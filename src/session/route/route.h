@@ -72,6 +72,9 @@ bool session_is_on_duty(const Session *session);
 bool session_can_move(const Session *session);
 /* Its transaction has branches in shards, so it can move only to the present leader. */
 bool session_is_distributed(const Session *session);
+/* Its transaction has called other nodes, and this node's sets for at most half of its requests.
+ * Relaying those requests here has then cost more round trips than it has saved. */
+bool session_is_scattered(const Session *session, uint32_t requests_count);
 /* Its transaction block ran on a leader that is gone: the next statement fails with 40001, unless
  * the client knows that the block has failed. */
 void session_lose_block(Session *session, bool has_failed);

@@ -8,12 +8,14 @@
 #include "exec/referential/referential.h"
 #include "os/clock.h"
 #include "session/audit/audit.h"
+#include "session/nested/literals.h"
 #include "session/route/cursors.h"
 #include "session/route/delegation.h"
 #include "session/session_int.h"
 #include "session/session_replay.h"
 #include "sql/plan/literal_context.h"
 #include "sql/plan/result_columns.h"
+#include "storage/format.h"
 #include "txn/drawn.h"
 #include "txn/read_only.h"
 #include "txn/writer_id.h"
@@ -21,7 +23,14 @@
 #define STATE_FORMAT 6u
 
 enum { TXN_IS_DISTRIBUTED = 1, TXN_HAS_CHECKS = 2, TXN_HAS_TRIGGERS = 4 };
-enum { STATE_MOVES = 1, STATE_HAS_START = 2, STATE_HAS_CURSOR_NUMBER = 4, STATE_HAS_IDENTITY = 8 };
+enum {
+    STATE_MOVES = 1,
+    STATE_HAS_START = 2,
+    STATE_HAS_CURSOR_NUMBER = 4,
+    STATE_HAS_IDENTITY = 8,
+    STATE_HAS_LITERALS = 16
+};
+enum { SAVEPOINT_FOLLOWS = 1, SAVEPOINT_HAS_LOCKS = 2 };
 enum { STATEMENT_IS_FROM_SQL = 1, STATEMENT_HAS_CONTEXT = 2 };
 
 static Status malformed(Ctx *ctx)
@@ -254,13 +263,16 @@ static void take_sequences(ByteReader *reader, Session *session)
 
 // --- savepoints ---------------------------------------------------------------------------------
 
-/* The innermost comes first. Their marks count only writes: the locks stay from here on. */
+/* The innermost comes first. Release 0.2.0 knows no counts of locks, which then all stay. */
 static void put_savepoints(StrBuf *out, const Session *session)
 {
     const Settings *initial = session_initial_settings(session);
+    bool has_locks = storage_has_current_format(session->node->storage);
 
     for (const Savepoint *at = session->savepoints; at; at = at->outer) {
-        bytes_put_u8(out, true);
+        bytes_put_u8(out, SAVEPOINT_FOLLOWS | (has_locks ? SAVEPOINT_HAS_LOCKS : 0));
+        if (has_locks)
+            bytes_put_u32(out, (uint32_t)at->mark.locks);
         bytes_put_str(out, at->name);
         bytes_put_u64(out, at->mark.writes);
         bytes_put_u8(out, at->read_only);
@@ -274,11 +286,14 @@ static Status take_savepoints(Ctx *ctx, ByteReader *reader, Session *session)
 {
     Status st = OK;
     const Settings *initial = session_initial_settings(session);
+    uint8_t flags;
     bool changed;
 
-    for (Savepoint **end = &session->savepoints; bytes_take_u8(reader); end = &(*end)->outer) {
+    for (Savepoint **end = &session->savepoints; (flags = bytes_take_u8(reader)) != 0;
+         end = &(*end)->outer) {
         Savepoint *savepoint = *end = scope_new(session->txn_scope, Savepoint);
 
+        savepoint->mark.locks = flags & SAVEPOINT_HAS_LOCKS ? bytes_take_u32(reader) : UINT32_MAX;
         savepoint->name = str_copy(session->txn_scope, bytes_take_str(reader));
         savepoint->mark.writes = bytes_take_u64(reader);
         savepoint->read_only = bytes_take_u8(reader);
@@ -350,7 +365,10 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
     bool has_start = moves && session->has_start;
     bool has_number = session->nested.cursors_named != 0;
     bool has_identity = session->system_user.len > 0;
-    bytes_put_u8(out, (moves ? STATE_MOVES : 0) | (has_start ? STATE_HAS_START : 0) |
+    bool has_literals =
+        literals_are_remembered(session) && storage_has_current_format(session->node->storage);
+    bytes_put_u8(out, (has_literals ? STATE_HAS_LITERALS : 0) | (moves ? STATE_MOVES : 0) |
+                          (has_start ? STATE_HAS_START : 0) |
                           (has_number ? STATE_HAS_CURSOR_NUMBER : 0) |
                           (has_identity ? STATE_HAS_IDENTITY : 0));
     if (has_start)
@@ -359,6 +377,8 @@ void session_export(Session *session, uint32_t twin, bool complete, bool moves, 
         bytes_put_u32(out, session->nested.cursors_named);
     if (has_identity)
         bytes_put_str(out, session->system_user);
+    if (has_literals)
+        literals_export(session, out);
     if (!moves)
         return;
     settings_put_delta(out, session->settings_before ? session->settings : NULL, initial);
@@ -413,6 +433,8 @@ static Status take_transaction(Ctx *ctx, ByteReader *reader, Session *session, i
         TRY(deferred_keys_import_triggers(ctx, session->deferred, reader));
     hook_deferred(session);
     session->routing.has_arrived = flags & TXN_IS_DISTRIBUTED;
+    for (Savepoint *at = session->savepoints; at && !session->routing.has_arrived; at = at->outer)
+        at->mark.locks = 0;
     if (session->routing.has_arrived) {
         session->routing.has_led = true;
         replay_forbid(session); /* its earlier statements have stayed behind */
@@ -484,7 +506,8 @@ Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state)
     Timestamp newest_ts = bytes_take_u64(&reader);
     txn_manager_observe(session->node->txns, MAX(newest_ts, session->routing.seen_ts));
     take_sequences(&reader, session);
-    atomic_store(&session->random_state, bytes_take_u64(&reader));
+    session->random_settled = bytes_take_u64(&reader);
+    atomic_store(&session->random_state, session->random_settled);
     session->routing.resume_at = bytes_take_u32(&reader);
     session->block = (Block)bytes_take_u8(&reader);
     uint8_t flags = bytes_take_u8(&reader);
@@ -495,6 +518,8 @@ Status session_import(Ctx *ctx, Session *session, uint32_t twin, Str state)
         session->nested.cursors_named = session->nested.cursors_settled = bytes_take_u32(&reader);
     if (flags & STATE_HAS_IDENTITY)
         take_identity(&reader, session);
+    if (flags & STATE_HAS_LITERALS)
+        literals_import(session, &reader);
     if (flags & STATE_MOVES) {
         TRY(take_block(ctx, &reader, session));
         session_audit_import(session, &reader);

@@ -76,6 +76,7 @@ static void mark_attempt(Lifecycle *self)
     if (session->nested.frame) {
         self->drawn_mark = txn_drawn_count(session->txn);
         self->notices_mark = session->routing.notices.len;
+        self->random_mark = atomic_load(&session->random_state);
         return;
     }
     session_settle_attempt(session, OK); /* of statements that have no lifecycle, such as FETCH */
@@ -94,6 +95,7 @@ static void settle_attempt(Lifecycle *self, Status outcome)
     } else if (runs_again) {
         txn_rewind_drawn(session->txn, self->drawn_mark);
         session->routing.notices.len = self->notices_mark;
+        atomic_store(&session->random_state, self->random_mark);
         self->has_rewound = true;
     }
 }

@@ -48,6 +48,7 @@ struct Lifecycle {
     bool is_in_cluster, has_rewound;
     uint32_t drawn_mark; /* inside a routine: what an attempt must take back */
     size_t notices_mark;
+    uint64_t random_mark;
 };
 
 /* Plans the statement and locks its tables, until the plan is current. Then checks that the

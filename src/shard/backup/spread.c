@@ -59,13 +59,14 @@ static uint32_t count_leaders(const SetTable *table, const bool *is_used)
     return leaders.count;
 }
 
-/* A set without shards stays for a move that may name it, and is retired later. */
+/* A set without shards stays for a move that may name it, and is retired later. Commit logs are
+   founded anew. */
 static void mark_set(SetTable *table, SetId id, SetOrigin origin, Timestamp ts)
 {
     SetInfo *set = &table->sets[id];
     Timestamp restore_ts = set_awaits_restore(set) ? set->restore_ts : ts;
 
-    if (!set_may_have_rows(set)) {
+    if (!set_may_have_rows(set) || set->policy.is_log) {
         set->phase = SET_RETIRED;
         set->members.count = 0;
         return;

@@ -12,7 +12,7 @@
 /* A replica that is further behind no longer holds back the node's eventual reads. */
 #define SAFE_LAG_TS ((Timestamp)5000000 << TIMESTAMP_COUNTER_BITS)
 
-void directive_encode(StrBuf *out, const Directive *directive)
+void directive_encode(StrBuf *out, const Directive *directive, bool is_brief)
 {
     bytes_put_u64(out, directive->horizon);
     bytes_put_u64(out, directive->tick_ts);
@@ -20,12 +20,17 @@ void directive_encode(StrBuf *out, const Directive *directive)
     node_set_encode(out, &directive->unreachable);
     loads_encode(out, &directive->loads);
     bytes_put_str(out, directive->sizes);
-    set_table_encode(out, &directive->table);
+    if (is_brief) {
+        bytes_put_u64(out, directive->table.version);
+        bytes_put_u32(out, directive->table.last);
+    } else {
+        set_table_encode(out, &directive->table);
+    }
     strbuf_append(out, directive->leaders + 1, directive->table.last * sizeof(NodeId));
     strbuf_append(out, directive->durable_ts + 1, directive->table.last * sizeof(Timestamp));
 }
 
-void directive_decode(ByteReader *reader, Directive *out)
+void directive_decode(ByteReader *reader, bool is_brief, Directive *out)
 {
     out->horizon = bytes_take_u64(reader);
     out->tick_ts = bytes_take_u64(reader);
@@ -33,7 +38,13 @@ void directive_decode(ByteReader *reader, Directive *out)
     node_set_decode(reader, &out->unreachable);
     loads_decode(reader, &out->loads);
     out->sizes = bytes_take_str(reader);
-    set_table_decode(reader, &out->table);
+    if (is_brief) {
+        out->table.version = bytes_take_u64(reader);
+        out->table.last = bytes_take_u32(reader);
+        reader->bad |= out->table.last >= SETS_MAX;
+    } else {
+        set_table_decode(reader, &out->table);
+    }
     for (SetId id = 1; !reader->bad && id <= out->table.last; id++)
         out->leaders[id] = bytes_take_u32(reader);
     for (SetId id = 1; !reader->bad && id <= out->table.last; id++)
@@ -42,26 +53,61 @@ void directive_decode(ByteReader *reader, Directive *out)
 
 // --- sending ------------------------------------------------------------------------------------
 
-/* Each of the nodes forwards to its entry of `further`, which may be NULL. */
-static void send_to(Call pattern, const NodeSet *nodes, const NodeSet *further, Str directive,
-                    StrBuf *answers)
+typedef struct Sending {
+    Call pattern; /* of each call, but for its deadline */
+    int64_t patience_ns;
+    const Directive *directive;
+    const NodeSet *nodes;
+    const NodeSet *further; /* each of the nodes forwards to its entry; NULL: none does */
+} Sending;
+
+/* Returns the nodes that need the set table first. Only those in `chosen` are called. */
+static NodeSet call_nodes(const Sending *sending, const NodeSet *chosen, bool is_brief,
+                          StrBuf *answers)
 {
-    Call calls[MEMBERS_MAX];
+    const NodeSet *nodes = sending->nodes;
+    Call calls[MEMBERS_MAX], *end = calls;
+    NodeSet lacking = {0};
+    StrBuf encoded = {0};
     Ctx ctx;
 
+    if (chosen->count == 0)
+        return lacking;
     ctx_init(&ctx);
+    directive_encode(&encoded, sending->directive, is_brief);
+    int64_t deadline_ns = clock_mono_ns() + sending->patience_ns;
     for (uint32_t i = 0; i < nodes->count; i++) {
-        calls[i] = pattern;
-        node_set_encode(call_begin(&calls[i], CALL_DIRECT), further ? &further[i] : &(NodeSet){0});
-        strbuf_append_str(&calls[i].request, directive);
-        call_send(&calls[i], nodes->ids[i]);
+        if (!node_set_has(chosen, nodes->ids[i]))
+            continue;
+        Call *call = end++;
+        *call = sending->pattern;
+        call->deadline_ns = deadline_ns;
+        StrBuf *request = call_begin(call, is_brief ? CALL_DIRECT_BRIEFLY : CALL_DIRECT);
+        node_set_encode(request, sending->further ? &sending->further[i] : &(NodeSet){0});
+        strbuf_append_str(request, strbuf_str(&encoded));
+        call_send(call, nodes->ids[i]);
     }
-    for (uint32_t i = 0; i < nodes->count; i++) {
-        if (call_receive(&ctx, &calls[i]) == CALL_OK)
-            strbuf_append_str(answers, calls[i].reply.rest);
-        call_close(&calls[i]);
+    for (Call *call = calls; call < end; call++) {
+        bool is_answered = call_receive(&ctx, call) == CALL_OK;
+
+        if (is_answered && call->reply.rest.len == 0)
+            lacking.ids[lacking.count++] = call->node;
+        else if (is_answered)
+            strbuf_append_str(answers, call->reply.rest);
+        call_close(call);
     }
+    strbuf_free(&encoded);
     ctx_free(&ctx);
+    return lacking;
+}
+
+static void send_directive(const Sending *sending, StrBuf *answers)
+{
+    NodeSet lacking = *sending->nodes;
+
+    if (cluster_protocol(*sending->pattern.service->home) >= PROTOCOL_DIRECTORY_FORMAT_6)
+        lacking = call_nodes(sending, sending->nodes, true, answers);
+    call_nodes(sending, &lacking, false, answers);
 }
 
 static bool share_region(MemberTable *members, NodeId a, NodeId b)
@@ -89,11 +135,10 @@ static uint32_t find_forwarder(MemberTable *members, const NodeSet *called, Node
 
 void directive_broadcast(Coordinator *self, const Directive *directive, StrBuf *answers)
 {
-    NodeId own = shard_home_view(self->service).self;
+    NodeId own = shard_own_id(self->service);
     NodeSet called = {0}, further[MEMBERS_MAX] = {0};
     Health health[MEMBERS_MAX];
     MemberTable members;
-    StrBuf encoded = {0};
 
     cluster_members(*self->service->home, &members, health);
     for (uint32_t i = 0; i < 2 * members.count; i++) { /* the reachable ones first */
@@ -105,16 +150,15 @@ void directive_broadcast(Coordinator *self, const Directive *directive, StrBuf *
         NodeSet *list = at < called.count ? &further[at] : &called;
         list->ids[list->count++] = id;
     }
-    directive_encode(&encoded, directive);
-    send_to(coordinator_call(self, ANSWER_NS), &called, further, strbuf_str(&encoded), answers);
-    strbuf_free(&encoded);
+    send_directive(&(Sending){coordinator_call(self, 0), ANSWER_NS, directive, &called, further},
+                   answers);
 }
 
 // --- following ----------------------------------------------------------------------------------
 
 static NodeId nearest_replica(Coordinator *self, MemberTable *members, const NodeList *replicas)
 {
-    NodeId own = shard_home_view(self->service).self;
+    NodeId own = shard_own_id(self->service);
 
     if (node_list_has(replicas, own))
         return own;
@@ -169,7 +213,7 @@ static Timestamp follow(Coordinator *self, const Directive *directive)
     return MIN(horizon, read_ts);
 }
 
-Status directive_serve(Ctx *ctx, Served *call)
+static Status serve(Ctx *ctx, Served *call, bool is_brief)
 {
     ShardService *service = call->service;
     Directive *directive = scope_new(call->scope, Directive);
@@ -177,10 +221,11 @@ Status directive_serve(Ctx *ctx, Served *call)
     NodeSet further;
 
     node_set_decode(&call->body, &further);
-    Str encoded = call->body.rest;
-    directive_decode(&call->body, directive);
+    directive_decode(&call->body, is_brief, directive);
     if (call->body.bad)
         return call_check(ctx, &call->body);
+    if (is_brief && !replicas_recall_table(service->replicas, &directive->table))
+        return OK;
     Coordinator *self = shard_borrow_node(service);
     bool follows = self && shard_home_view(service).role == CLUSTER_FOLLOWING;
     bytes_put_u64(&answer, follows ? follow(self, directive) : TIMESTAMP_MAX);
@@ -192,7 +237,6 @@ Status directive_serve(Ctx *ctx, Served *call)
         shard_raise(&service->set_durable_ts[id], directive->durable_ts[id]);
     }
     shard_raise(&service->horizon, directive->horizon);
-    shard_raise(&service->tick_ts, directive->tick_ts);
     mutex_lock(&service->mutex);
     service->loads = directive->loads;
     bytes_put_u32(&answer,
@@ -202,10 +246,20 @@ Status directive_serve(Ctx *ctx, Served *call)
     bytes_put_u8(&answer, gpu_device_if_open() != NULL);
     bytes_put_u8(&answer, settings_int(service->settings, SETTING_NODE_ROLE) == 0);
     replicas_direct(service->replicas, directive, &answer);
-    bytes_put_u32(call->reply, shard_home_view(service).self);
+    bytes_put_u32(call->reply, shard_own_id(service));
     bytes_put_str(call->reply, strbuf_str(&answer));
     strbuf_free(&answer);
-    send_to((Call){.service = service, .deadline_ns = clock_mono_ns() + ANSWER_NS / 2}, &further,
-            NULL, encoded, call->reply);
+    send_directive(&(Sending){{.service = service}, ANSWER_NS / 2, directive, &further, NULL},
+                   call->reply);
     return OK;
+}
+
+Status directive_serve(Ctx *ctx, Served *call)
+{
+    return serve(ctx, call, false);
+}
+
+Status directive_serve_brief(Ctx *ctx, Served *call)
+{
+    return serve(ctx, call, true);
 }

@@ -2,11 +2,14 @@
 //
 // The thread that keeps the set table. Each round it sends a directive to all live
 // nodes, takes in the reports of the sets' leaders, and logs the planner's changes. Until the first
-// table is sharded it does nothing.
+// table is sharded it does nothing, and in an idle cluster it leaves out most rounds.
+#include "cluster/protocol.h"
 #include "shard/backup/stored.h"
+#include "shard/balance/commit_logs.h"
 #include "shard/balance/directive.h"
-#include "shard/balance/planner.h"
+#include "shard/balance/set_ids.h"
 #include "shard/coord/coordinator.h"
+#include "shard/coord/node_waits.h"
 #include "shard/delegate/delegate.h"
 #include "shard/health/health.h"
 #include "shard/health/monitor.h"
@@ -14,6 +17,10 @@
 #define ROUND_NS          (100 * SHARD_MS_NS)
 #define PROBE_NS          (2000 * SHARD_MS_NS)
 #define UPKEEP_ROUNDS     10u
+/* After this many rounds in which nothing has happened, one in IDLE_ROUNDS is run. */
+#define CALM_ROUNDS       20u
+#define IDLE_ROUNDS       5u
+#define IDLE_LOAD_MAX     (LOAD_UNIT / 4)
 /* In units of cluster_timeout. */
 #define FOUNDING_PATIENCE 12
 
@@ -25,6 +32,8 @@ typedef struct KnownNode {
     bool has_device;
     bool is_unreachable; /* from here */
 } KnownNode;
+
+static_assert(UPKEEP_ROUNDS % IDLE_ROUNDS == 0, "an idle cluster has its upkeep too");
 
 /* By position in the member table. */
 typedef struct KnownNodes {
@@ -310,12 +319,29 @@ static bool is_in_demand(Coordinator *self, const ShardPolicy *policy, const Hea
     return is;
 }
 
+static void want_logs_locked(const Director *director)
+{
+    Coordinator *self = director->coordinator;
+    const SetTable *table = &director->facts.table;
+    ShardPolicy policy;
+
+    if (cluster_protocol(*self->service->home) < PROTOCOL_DIRECTORY_FORMAT_6)
+        return;
+    for (SetId id = 1; id <= table->last; id++) {
+        if (commit_logs_wanted(table, director->facts.is_used, id, &director->nodes, &policy))
+            want_locked(self, &policy, clock_mono_ns());
+    }
+}
+
 static bool plan(Director *director)
 {
     Coordinator *self = director->coordinator;
     SetTable *table = director->table;
+    uint32_t protocol = cluster_protocol(*self->service->home);
 
+    monitor_read_facts(self->service->monitor, &director->facts);
     mutex_lock(&self->mutex);
+    want_logs_locked(director);
     uint32_t wanted = self->wishes_count;
     bool changed = table->moves_paused != self->wants_pause;
     table->moves_paused = self->wants_pause;
@@ -327,12 +353,12 @@ static bool plan(Director *director)
         director->nodes.is_stuck[id] =
             set_may_have_rows(&table->sets[id]) && !director->is_reported[id];
     }
-    monitor_read_facts(self->service->monitor, &director->facts);
     for (uint32_t i = 0; i < wanted; i++) {
         const ShardPolicy *policy = &self->wishes[i].policy;
         bool grows = is_in_demand(self, policy, &director->facts);
 
-        while (planner_step(table, policy, &director->nodes, grows, is_quiet && !changed))
+        while (planner_step(table, policy, &director->nodes,
+                            grows && set_ids_allow(table, policy, protocol), is_quiet && !changed))
             changed = true;
     }
     return changed;
@@ -377,27 +403,76 @@ static bool has_work(Coordinator *self)
     return has && view.role == CLUSTER_LEADING && coordinator_confirm(self);
 }
 
+/* What shows that something has happened, without asking another node. */
+typedef struct Activity {
+    Timestamp cluster_ts; /* which moves while any follower has a delegation */
+    uint32_t wishes_count;
+    bool wants_pause;
+    uint32_t calm_rounds;
+} Activity;
+
+static void watch_activity(Coordinator *self, Activity *last)
+{
+    Activity now = {.cluster_ts = txn_manager_cluster_ts(self->node->txns)};
+
+    mutex_lock(&self->mutex);
+    now.wishes_count = self->wishes_count;
+    now.wants_pause = self->wants_pause;
+    mutex_unlock(&self->mutex);
+    if (now.cluster_ts == last->cluster_ts && now.wishes_count == last->wishes_count &&
+        now.wants_pause == last->wants_pause)
+        now.calm_rounds = MIN(last->calm_rounds + 1, CALM_ROUNDS);
+    *last = now;
+}
+
+/* All sets are as they should be, and no node is busy with queries. */
+static bool is_calm(const Director *director)
+{
+    Coordinator *self = director->coordinator;
+    bool is = true;
+
+    mutex_lock(&self->mutex);
+    for (SetId id = 1; id <= director->table->last; id++)
+        is &= director->table->sets[id].phase == SET_RETIRED ||
+              (director->is_reported[id] && self->reports[id].is_settled);
+    for (uint32_t i = 0; i < director->members.count; i++)
+        is &= known_locked(director, i)->load <= IDLE_LOAD_MAX;
+    mutex_unlock(&self->mutex);
+    return is;
+}
+
 void director_main(void *coordinator)
 {
     Coordinator *self = coordinator;
     Scope *scope = scope_open(NULL, "director");
     TxnName collected = {0};
+    Activity activity = {0};
+    bool has_new_sizes = false;
     Ctx ctx;
 
     ctx_init(&ctx);
     for (uint64_t round = 0; coordinator_rest(self, ROUND_NS);
          scope_reset(scope), error_clear(&ctx)) {
+        node_waits_expire(self->node_waits);
         if (!has_work(self))
             continue;
+        watch_activity(self, &activity);
+        if (activity.calm_rounds == CALM_ROUNDS && round % IDLE_ROUNDS != 0) {
+            round++;
+            continue;
+        }
         Director *director = director_new(scope, self);
         director->standing = health_assess(self->service, scope);
-        take_answers(director, direct_nodes(scope, director, 0, round % UPKEEP_ROUNDS == 1), true);
-
+        take_answers(director, direct_nodes(scope, director, 0, has_new_sizes), true);
+        has_new_sizes = false;
+        if (!is_calm(director))
+            activity.calm_rounds = 0;
         if (run_round(&ctx, director) != OK || round++ % UPKEEP_ROUNDS != 0 ||
             outcomes_collect(&ctx, self, &collected) != OK)
             continue;
         probe_nodes(&ctx, director);
-        status_measure(self);
+        status_measure(self, NULL);
+        has_new_sizes = true;
     }
     scope_close(scope);
 }
@@ -435,12 +510,28 @@ static Status check_regions(Ctx *ctx, const Coordinator *self, const ShardPolicy
                        policy->regions);
 }
 
+static Status check_ids(Ctx *ctx, Coordinator *self, const ShardPolicy *policy)
+{
+    uint32_t protocol = cluster_protocol(*self->service->home);
+
+    mutex_lock(&self->mutex);
+    bool are_exhausted = set_ids_are_exhausted(&self->table, policy, protocol);
+    mutex_unlock(&self->mutex);
+    if (!are_exhausted)
+        return OK;
+    error_raise(ctx, E_PROGRAM_LIMIT_EXCEEDED, "a cluster can have at most %u sets",
+                set_ids_count(protocol));
+    error_hint(ctx, "Use the \"replicas\" and \"regions\" of an existing table.");
+    return E_PROGRAM_LIMIT_EXCEEDED;
+}
+
 Status director_provide_sets(Ctx *ctx, Coordinator *self, const ShardPolicy *policy)
 {
     Status st = OK;
     int64_t deadline_ns = clock_mono_ns() + FOUNDING_PATIENCE * self->service->timeout_ns;
 
     TRY(check_regions(ctx, self, policy));
+    TRY(check_ids(ctx, self, policy));
     for (bool is_first = true;; is_first = false) {
         SetsState state = director_request_sets(self, policy);
         bool is_late = clock_mono_ns() > deadline_ns;

@@ -2,18 +2,21 @@
 //
 // A set is retired when no shard map names it, no snapshot can still read it, and nothing else
 // needs what it holds. It must also be unwanted: no table has its policy any more, there are more
-// sets than nodes, or it has lost its quorum. See life_cycle.h.
+// sets than nodes, or it has lost its quorum. A commit log first spends some time as retiring, in
+// which the coordinators stop using it (SHARD-24). See life_cycle.h.
 #include "shard/balance/life_cycle.h"
 
 #include "session/audit/node_audit.h"
-#include "shard/balance/planner.h"
+#include "shard/balance/commit_logs.h"
 #include "shard/balance/step.h"
 #include "shard/health/events.h"
 #include "shard/health/health.h"
 #include "txn/lock.h"
 
-#define STEP_NS   (1000 * SHARD_MS_NS)
-#define ANSWER_NS (2000 * SHARD_MS_NS)
+#define STEP_NS         (1000 * SHARD_MS_NS)
+#define ANSWER_NS       (2000 * SHARD_MS_NS)
+/* Several times as long as a delegation lasts. */
+#define LOG_RETIRING_NS (5000 * SHARD_MS_NS)
 
 typedef struct Survey {
     LifeCycle *life_cycle;
@@ -45,6 +48,8 @@ static Status change_phase(Ctx *ctx UNUSED, void *arg, SetTable *table)
             table->sets[id].splits = splits;
     }
     set->phase = change->phase;
+    if (change->phase == SET_RETIRING && set->policy.is_log)
+        table->fence_version = table->version + 1; /* SHARD-24 */
     if (change->phase == SET_RETIRED)
         set->members.count = 0;
     if (change->forgets_policy)
@@ -105,6 +110,18 @@ static Status find_journals(Ctx *ctx, Scope *scope, Node *node, bool *found)
                     : st;
 }
 
+/* SHARD-10. */
+static bool may_anchor(const SetTable *table, SetId anchor, SetId other)
+{
+    const SetInfo *first = &table->sets[anchor], *second = &table->sets[other];
+
+    if (second->policy.is_log)
+        return false;
+    if (first->policy.is_log)
+        return strcmp(first->policy.regions, second->policy.regions) == 0;
+    return anchor < other && set_can_anchor(first, second);
+}
+
 /* STATUS_RETRY if something may still need it. */
 static Status check_unneeded(Ctx *ctx, Scope *scope, const Survey *survey, SetId id)
 {
@@ -113,16 +130,14 @@ static Status check_unneeded(Ctx *ctx, Scope *scope, const Survey *survey, SetId
     bool is_needed = false, ignored;
     Str anchors;
 
-    if (self->service->is_down[id])
-        TRY(find_journals(ctx, scope, self->node, &is_needed));
-    else
+    if (!self->service->is_down[id])
         TRY(ask_for_leftovers(ctx, scope, self, id, survey->life_cycle->sets[id].unused_ts,
                               &is_needed, &anchors));
-    for (SetId other = id + 1; !is_needed && other <= survey->table->last; other++) { /* SHARD-10 */
-        const SetInfo *set = &survey->table->sets[other];
-
-        if (!set_may_have_rows(set) || set->policy.replicas < 3 ||
-            !shard_policy_equal(&set->policy, &survey->table->sets[id].policy) ||
+    else if (!survey->table->sets[id].policy.is_log)
+        TRY(find_journals(ctx, scope, self->node, &is_needed));
+    for (SetId other = 1; !is_needed && other <= survey->table->last; other++) {
+        if (!set_may_have_rows(&survey->table->sets[other]) ||
+            !may_anchor(survey->table, id, other) ||
             (self->service->is_down[other] && !survey->is_used[other]))
             continue;
         TRY(ask_for_leftovers(ctx, scope, self, other, 0, &ignored, &anchors));
@@ -154,6 +169,9 @@ static bool is_due(const Survey *survey, SetId id)
                !placement_is_eligible(&founder->received.member);
     if (survey->is_used[id] || set->phase == SET_REPAIRING)
         return false;
+    if (set->policy.is_log)
+        return set->phase == SET_RETIRING &&
+               survey->now_ns - survey->life_cycle->sets[id].unused_ns > LOG_RETIRING_NS;
     if (survey->coordinator->service->is_down[id]) /* old snapshots cannot read it anyway */
         return has_waited || set->phase == SET_RETIRING;
     return survey->coordinator->horizon >= survey->life_cycle->sets[id].unused_ts &&
@@ -218,6 +236,16 @@ static bool is_surplus(const Survey *survey, SetId id)
     return set->phase == SET_READY && leaders && sets > leaders;
 }
 
+static bool should_begin_retiring(const Survey *survey, SetId id)
+{
+    const SetInfo *set = &survey->table->sets[id];
+    bool is_idle_log =
+        set->policy.is_log && set->phase == SET_READY &&
+        (survey->coordinator->service->is_down[id] || is_policy_unwanted(survey, id));
+
+    return is_idle_log || is_surplus(survey, id);
+}
+
 static Status start_retiring(Ctx *ctx, Scope *scope, Survey *survey, SetId id)
 {
     MoveStep step = {.coordinator = survey->coordinator, .scope = scope_open(scope, "step")};
@@ -240,14 +268,14 @@ static void update_times(const Survey *survey, SetId id)
 
     if (known->incarnation != set->incarnation)
         *known = (SetMemory){.incarnation = set->incarnation};
-    if (survey->is_used[id]) {
+    if (survey->is_used[id] || (set->policy.is_log && set->phase != SET_RETIRING)) {
         known->unused_ns = 0;
     } else if (!known->unused_ns) {
         known->unused_ns = survey->now_ns;
         known->unused_ts =
             storage_relation_changed(survey->coordinator->node->storage, RELATION_SHARD_MAP);
     }
-    if (!is_surplus(survey, id))
+    if (!should_begin_retiring(survey, id))
         known->surplus_ns = 0;
     else if (!known->surplus_ns)
         known->surplus_ns = survey->now_ns;

@@ -13,6 +13,9 @@ typedef struct Planner {
     const ShardPolicy *policy;
     const DataNodes *nodes; /* that it allows */
     int leader_rank;        /* of the first of its regions that has any */
+    /* By position in `nodes`: the sets that it is a member of, and those that it should lead. A
+       step ends with its first change, so they are counted once. */
+    uint32_t replicas[MEMBERS_MAX], leaderships[MEMBERS_MAX];
 } Planner;
 
 int planner_region_rank(const ShardPolicy *policy, const char *region)
@@ -55,45 +58,75 @@ static bool counts(const Planner *planner, const SetInfo *set)
     return is_looked_after(planner, set) && set->phase != SET_RETIRING;
 }
 
-static uint32_t load_of(const Planner *planner, NodeId id, bool as_leader)
+static void count_loads(Planner *planner)
 {
-    uint32_t load = 0;
+    for (SetId id = 1; id <= planner->table->last; id++) {
+        const SetInfo *set = &planner->table->sets[id];
 
-    for (SetId i = 1; i <= planner->table->last; i++) {
-        const SetInfo *set = &planner->table->sets[i];
-        load += counts(planner, set) &&
-                (as_leader ? set->members.ids[0] == id : node_list_has(&set->members, id));
+        if (!counts(planner, set))
+            continue;
+        for (uint32_t i = 0; i < set->members.count; i++) {
+            const DataNode *node = find_node(planner, set->members.ids[i]);
+
+            if (!node)
+                continue;
+            planner->replicas[node - planner->nodes->nodes]++;
+            planner->leaderships[node - planner->nodes->nodes] += i == 0;
+        }
     }
-    return load;
 }
 
-/* What the node would cost as the member at `place`; lower is better. */
-static uint32_t cost_of(const Planner *planner, const SetInfo *set, uint32_t place,
+static uint32_t leaderships_of(const Planner *planner, const DataNode *node)
+{
+    return planner->leaderships[node - planner->nodes->nodes];
+}
+
+/* The members of a set that stay when one is replaced. */
+typedef struct Others {
+    uint32_t count;
+    const DataNode *nodes[NODE_LIST_MAX];
+} Others;
+
+/* What the node would cost as a member beside the others; lower is better. */
+static uint32_t cost_of(const Planner *planner, const SetInfo *set, const Others *others,
                         const DataNode *node)
 {
     uint32_t crowding = 0;
 
-    for (uint32_t i = 0; i < set->members.count; i++) {
-        const DataNode *other = find_node(planner, set->members.ids[i]);
-        if (i != place && other && strcmp(other->region, node->region) == 0)
-            crowding += 1 + (strcmp(other->zone, node->zone) == 0);
+    for (uint32_t i = 0; i < others->count; i++) {
+        if (strcmp(others->nodes[i]->region, node->region) == 0)
+            crowding += 1 + (strcmp(others->nodes[i]->zone, node->zone) == 0);
     }
-    return crowding * SETS_MAX + load_of(planner, node->id, false) -
+    return crowding * SETS_MAX + planner->replicas[node - planner->nodes->nodes] -
            node_list_has(&set->members, node->id);
 }
 
 /* Puts a better node at `place`, if there is one. */
 static bool improve(const Planner *planner, SetInfo *set, uint32_t place)
 {
-    const DataNode *now =
-        place < set->members.count ? find_node(planner, set->members.ids[place]) : NULL;
-    const DataNode *best = now;
+    const DataNode *now = NULL;
+    Others others = {0};
 
+    for (uint32_t i = 0; i < set->members.count; i++) {
+        const DataNode *member = find_node(planner, set->members.ids[i]);
+
+        if (i == place)
+            now = member;
+        else if (member)
+            others.nodes[others.count++] = member;
+    }
+    const DataNode *best = now;
+    uint32_t best_cost = now ? cost_of(planner, set, &others, now) : UINT32_MAX;
     for (uint32_t i = 0; i < planner->nodes->count; i++) {
         const DataNode *node = &planner->nodes->nodes[i];
-        if (node->is_live && !node_list_has(&set->members, node->id) &&
-            (!best || cost_of(planner, set, place, node) < cost_of(planner, set, place, best)))
+
+        if (!node->is_live || node_list_has(&set->members, node->id))
+            continue;
+        uint32_t cost = cost_of(planner, set, &others, node);
+        if (cost < best_cost) {
             best = node;
+            best_cost = cost;
+        }
     }
     if (best == now)
         return false;
@@ -134,17 +167,19 @@ static const DataNode *idlest_leader(const Planner *planner)
     for (uint32_t i = 0; i < planner->nodes->count; i++) {
         const DataNode *node = &planner->nodes->nodes[i];
         if (node->is_live && may_lead(planner, node) &&
-            (!best || load_of(planner, node->id, true) < load_of(planner, best->id, true)))
+            (!best || leaderships_of(planner, node) < leaderships_of(planner, best)))
             best = node;
     }
     return best;
 }
 
-static bool even_out(const Planner *planner, SetInfo *set, NodeId idlest)
+static bool even_out(const Planner *planner, SetInfo *set, const DataNode *idlest)
 {
-    if (!may_lead(planner, find_node(planner, set->members.ids[0])) ||
-        load_of(planner, set->members.ids[0], true) > load_of(planner, idlest, true) + 1) {
-        make_leader(set, idlest);
+    const DataNode *leader = find_node(planner, set->members.ids[0]);
+
+    if (!may_lead(planner, leader) ||
+        leaderships_of(planner, leader) > leaderships_of(planner, idlest) + 1) {
+        make_leader(set, idlest->id);
         return true;
     }
     for (uint32_t i = 1; i < set->members.count; i++) {
@@ -178,7 +213,8 @@ bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *n
                   bool evens_out)
 {
     DataNodes allowed = {0};
-    Planner planner = {table, policy, &allowed, INT32_MAX};
+    Planner planner = {
+        .table = table, .policy = policy, .nodes = &allowed, .leader_rank = INT32_MAX};
     uint32_t count = 0, leaders = 0;
 
     for (uint32_t i = 0; i < nodes->count; i++) {
@@ -189,12 +225,13 @@ bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *n
         leaders = rank < planner.leader_rank ? 1 : leaders + (rank == planner.leader_rank);
         planner.leader_rank = MIN(planner.leader_rank, rank);
     }
+    count_loads(&planner);
     const DataNode *idlest = idlest_leader(&planner);
     if (!idlest)
         return false;
     for (SetId id = 1; id <= table->last; id++)
         count += counts(&planner, &table->sets[id]);
-    if (grows && count < leaders && load_of(&planner, idlest->id, true) == 0 &&
+    if (grows && count < leaders && leaderships_of(&planner, idlest) == 0 &&
         add_set(table, policy, idlest->id))
         return true;
     for (SetId id = 1; id <= table->last; id++) {
@@ -215,7 +252,7 @@ bool planner_step(SetTable *table, const ShardPolicy *policy, const DataNodes *n
         SetInfo *set = &table->sets[id];
 
         if (counts(&planner, set) && !nodes->is_stuck[id] && (evens_out || !set->founded_ts) &&
-            even_out(&planner, set, idlest->id))
+            even_out(&planner, set, idlest))
             return true;
     }
     return false;

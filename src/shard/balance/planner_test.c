@@ -65,7 +65,7 @@ static void replicas_spread_over_zones_and_leaders_over_nodes(void **state UNUSE
 
 static void sets_keep_to_their_regions(void **state UNUSED)
 {
-    static const ShardPolicy policy = {3, "eu us"};
+    static const ShardPolicy policy = {.replicas = 3, .regions = "eu us"};
     DataNodes nodes = {
         .count = 4,
         .nodes = {{1, "us", "", true}, {2, "e", "", true}, {3, "eu", "", true}, {4, "", "", true}}};

@@ -5,8 +5,9 @@
 #include "shard/balance/set_table.h"
 
 /* Format 1 has no `splits`. Before format 3, a set is founding or ready, and has one incarnation.
-   Format 4 adds restores. */
-#define FORMAT 4u
+   Format 4 adds restores. Format 5 adds commit logs, and is written only if there are any. */
+#define FORMAT              5u
+#define FORMAT_WITHOUT_LOGS 4u
 
 bool node_list_has(const NodeList *list, NodeId id)
 {
@@ -73,7 +74,11 @@ static NodeList take_nodes(ByteReader *reader)
 
 void set_table_encode(StrBuf *out, const SetTable *table)
 {
-    bytes_put_u8(out, FORMAT);
+    bool has_logs = false;
+
+    for (SetId id = 1; id <= table->last; id++)
+        has_logs |= table->sets[id].policy.is_log;
+    bytes_put_u8(out, has_logs ? FORMAT : FORMAT_WITHOUT_LOGS);
     bytes_put_u64(out, table->version);
     bytes_put_u8(out, table->moves_paused);
     bytes_put_u32(out, table->last);
@@ -91,6 +96,8 @@ void set_table_encode(StrBuf *out, const SetTable *table)
         bytes_put_u8(out, (uint8_t)set->origin);
         bytes_put_u8(out, set->is_founded);
         bytes_put_u64(out, set->restore_ts);
+        if (has_logs)
+            bytes_put_u8(out, (uint8_t)set->policy.is_log);
     }
     bytes_put_u64(out, table->fence_version);
     bytes_put_str(out, str_from(table->backup));
@@ -122,6 +129,7 @@ void set_table_decode(ByteReader *reader, SetTable *out)
             set->is_founded = bytes_take_u8(reader);
         }
         set->restore_ts = format >= 4 ? bytes_take_u64(reader) : 0;
+        set->policy.is_log = format >= 5 && bytes_take_u8(reader);
         reader->bad |= set->members.count > set->policy.replicas || set->phase > SET_REPAIRING ||
                        set->origin > ORIGIN_STORE;
     }

@@ -8,7 +8,9 @@
 #include "cluster/members.h"
 #include "storage/sharded/shard_key.h"
 
-#define SETS_MAX              128u
+/* Ids are stored as bytes, of which a standby's feed takes the last two values. */
+#define SETS_MAX              254u
+#define SETS_MAX_RELEASE_0_2  128u
 #define BACKUP_LOCATION_BYTES 1024u
 #define NODE_LIST_MAX         (SHARD_REPLICAS_MAX + 3)
 
@@ -62,7 +64,8 @@ typedef struct SetInfo {
 
 typedef struct SetTable {
     uint64_t version;
-    uint64_t fence_version; /* the last one that began an incarnation other than a first */
+    /* The last one that began an incarnation other than a first, or to retire a commit log. */
+    uint64_t fence_version;
     bool moves_paused;
     char backup[BACKUP_LOCATION_BYTES]; /* for ORIGIN_BACKUP */
     uint32_t restore_nodes;             /* such a restore waits for so many data nodes */

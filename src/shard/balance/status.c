@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the coordinator knows about the shards: their sizes for the optimiser, and the rows of
-// dbaspot.shards.
+// dbaspot.shards. Also what monitoring asks of the followers.
+#include "cluster/protocol.h"
+#include "session/monitor/figures.h"
 #include "session/monitor/observed.h"
 #include "shard/balance/blocks.h"
 #include "shard/balance/life_cycle.h"
 #include "shard/balance/placed.h"
 #include "shard/coord/coordinator.h"
 #include "shard/coord/shard_map.h"
+#include "shard/coord/survey.h"
 #include "shard/health/health.h"
+#include "txn/delegated.h"
+#include "txn/remote_monitor.h"
 
 #define ANSWER_NS (2000 * SHARD_MS_NS)
 
@@ -51,7 +56,7 @@ static void take_sizes(Coordinator *self, SetId set, int64_t asked_ns, ByteReade
     mutex_unlock(&self->mutex);
 }
 
-void status_measure(Coordinator *self)
+void status_measure(Coordinator *self, const _Atomic bool *cancel)
 {
     Scope *scope = scope_open(NULL, "measuring");
     const SetTable *table = coordinator_table(self, scope);
@@ -65,6 +70,7 @@ void status_measure(Coordinator *self)
             continue;
         calls[id] = set_call_new(scope, self, id);
         calls[id]->call.deadline_ns = clock_mono_ns() + ANSWER_NS;
+        calls[id]->call.cancel = cancel;
         set_call_begin(calls[id], CALL_MEASURE, (SetHeader){0});
         set_call_send(calls[id]);
     }
@@ -73,7 +79,7 @@ void status_measure(Coordinator *self)
             take_sizes(self, id, asked_ns, &(ByteReader){0});
         else if (call_receive(&ctx, &calls[id]->call) == CALL_OK)
             take_sizes(self, id, asked_ns, &calls[id]->call.reply);
-        else
+        else if (!(cancel && *cancel))
             atomic_compare_exchange_strong(&self->leaders[id], &calls[id]->call.node, 0);
     }
     ctx_free(&ctx);
@@ -166,7 +172,8 @@ static Status list_shards(void *arg, Ctx *ctx, Scope *scope, RelationId relation
     *count = 0;
     TRY(coordinator_check(ctx, self));
     if (measures)
-        status_measure(self);
+        status_measure(self, ctx->cancel);
+    TRY(ctx_check_cancel(ctx));
     TRY(rows_get(ctx, scope, self->node->storage,
                  &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)}, &row, &found));
     if (!found)
@@ -191,9 +198,18 @@ Status status_serve_sessions(Ctx *ctx, Served *call)
     return call_check(ctx, &call->body);
 }
 
-static void ask_followers(void *arg, Str request, StrBuf *answers)
+Status status_serve_figures(Ctx *ctx, Served *call)
 {
-    Coordinator *self = arg;
+    if (shard_home_view(call->service).role != CLUSTER_FOLLOWING)
+        return storage_leader_changed(ctx);
+    cluster_figures_serve(call->scope, node_figures(call->coordinator->node), &call->body,
+                          call->reply);
+    return call_check(ctx, &call->body);
+}
+
+static void call_followers(Coordinator *self, CallKind kind, Str request,
+                           const _Atomic bool *cancel, StrBuf *answers)
+{
     Health health[MEMBERS_MAX];
     Call calls[MEMBERS_MAX];
     MemberTable members;
@@ -205,7 +221,8 @@ static void ask_followers(void *arg, Str request, StrBuf *answers)
     cluster_members(*self->service->home, &members, health);
     for (uint32_t i = 0; i < members.count; i++) {
         calls[i] = coordinator_call(self, ANSWER_NS);
-        strbuf_append_str(call_begin(&calls[i], CALL_SESSIONS), request);
+        calls[i].cancel = cancel;
+        strbuf_append_str(call_begin(&calls[i], kind), request);
         call_send(&calls[i], members.members[i].id);
     }
     for (uint32_t i = 0; i < members.count; i++) {
@@ -215,6 +232,56 @@ static void ask_followers(void *arg, Str request, StrBuf *answers)
     }
     ctx_free(&ctx);
 }
+
+static void ask_followers(void *arg, Str request, StrBuf *answers)
+{
+    call_followers(arg, CALL_SESSIONS, request, NULL, answers);
+}
+
+static Status ask_coordinators(Ctx *ctx, void *arg, Scope *scope, Str request, Str *answers)
+{
+    Status st = OK;
+    Coordinator *self = arg;
+    StrBuf all = {0};
+
+    if (!self->is_leading || !txn_manager_has_shards(self->node->txns) ||
+        cluster_protocol(*self->service->home) < PROTOCOL_DIRECTORY_FORMAT_6)
+        return OK;
+    if (shard_on_event_loop())
+        return shard_to_pool(ctx);
+    exec_pool_wait_begin(self->node->pool);
+    call_followers(self, CALL_FIGURES, request, ctx->cancel, &all);
+    exec_pool_wait_end(self->node->pool);
+    TRY(ctx_check_cancel(ctx));
+    TRY(scope_charge(ctx, scope, all.len));
+    *answers = str_copy(scope, strbuf_str(&all));
+done:
+    strbuf_free(&all);
+    return st;
+}
+
+static Status measure(Ctx *ctx, void *arg)
+{
+    Coordinator *self = arg;
+
+    exec_pool_wait_begin(self->node->pool);
+    status_measure(self, ctx->cancel);
+    exec_pool_wait_end(self->node->pool);
+    return ctx_check_cancel(ctx);
+}
+
+static Status survey(Ctx *ctx, void *arg, Scope *scope, bool lists_files, U64Map *out)
+{
+    Coordinator *self = arg;
+
+    exec_pool_wait_begin(self->node->pool);
+    Status st = survey_shards(ctx, self, scope, lists_files, out);
+    exec_pool_wait_end(self->node->pool);
+    return st;
+}
+
+const RemoteMonitorOps status_monitor_ops = {
+    .measure = measure, .survey = survey, .ask_coordinators = ask_coordinators};
 
 static void describe_health(void *arg, Scope *scope, ClusterHealth *out)
 {

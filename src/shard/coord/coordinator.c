@@ -4,8 +4,10 @@
 // See coordinator.h.
 #include "shard/balance/blocks.h"
 #include "shard/coord/map_cache.h"
+#include "shard/coord/node_waits.h"
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
+#include "shard/delegate/wait_reports.h"
 #include "shard/health/notes.h"
 
 /* Above the ceiling, for the records that sets log without asking. */
@@ -15,7 +17,9 @@ static void coordinator_free(void *arg)
 {
     Coordinator *self = arg;
 
-    ASSERT(!self->commits && !self->waits);
+    ASSERT(!self->commits);
+    for (uint32_t i = 0; i < WAIT_CHAINS; i++)
+        ASSERT(!self->waits[i]);
     for (SetId id = 0; id < SETS_MAX; id++)
         scope_close(self->sizes[id].scope);
     condition_free(&self->changed);
@@ -37,6 +41,8 @@ Coordinator *coordinator_new(ShardService *service, Node *node)
     self->attached_ts = storage_installed_ts(node->storage);
     self->grantor = grantor_new(self);
     self->holder = holder_new(self);
+    self->wait_reports = wait_reports_new(self);
+    self->node_waits = node_waits_new(self);
     self->blocks = blocks_new(self);
     self->maps = map_cache_new(node->scope);
     txn_manager_set_remote(node->txns, &remote_txn_ops, self);
@@ -82,10 +88,12 @@ void coordinator_stop(Coordinator *self)
     self->is_leading = self->is_active = false;
     condition_broadcast(&self->changed);
     mutex_unlock(&self->mutex);
+    proxies_wake(self->grantor);
     thread_join(&self->director);
     thread_join(&self->mover);
     notes_clear_leaders(self->service->notes);
     holder_stop(self->holder);
+    wait_reports_stop(self->wait_reports);
 }
 
 Status coordinator_check(Ctx *ctx, const Coordinator *self)

@@ -31,6 +31,8 @@ typedef struct RemoteWait {
     RowsResult blockers;
 } RemoteWait;
 
+#define WAIT_CHAINS 256u
+
 typedef struct MoveProgress {
     RelationId relation;
     uint32_t first_slot, end_slot;
@@ -58,6 +60,8 @@ struct Coordinator {
     _Atomic bool is_active; /* the opposite of is_stopping */
     struct Grantor *grantor;
     struct Holder *holder;
+    struct WaitReports *wait_reports;
+    struct NodeWaits *node_waits;
     Timestamp attached_ts;     /* the catalog may be as young as this */
     _Atomic Timestamp horizon; /* of all nodes */
     /* On a follower, from the last directives. */
@@ -85,9 +89,9 @@ struct Coordinator {
     bool wants_pause;
     uint64_t commits_count;
     OpenCommit *commits;
-    bool has_opened_held; /* since records were last collected */
-    RemoteWait *waits;
-    struct KnownNodes *nodes; /* see director.c */
+    bool has_opened_held;           /* since records were last collected */
+    RemoteWait *waits[WAIT_CHAINS]; /* by a hash of the pid, the newest first */
+    struct KnownNodes *nodes;       /* see director.c */
     MoveProgress move;
     struct {
         Scope *scope;
@@ -162,7 +166,6 @@ Status outcomes_record(Ctx *ctx, Coordinator *self, Txn *txn, OpenCommit *commit
                        Timestamp bound_ts, Str participants);
 /* What a push would learn about the open commits, for CALL_DECIDE. */
 void outcomes_put_news(Coordinator *self, StrBuf *out);
-Str outcomes_row(char row[SETS_MAX], Str participants);
 typedef struct PushAnswer {
     Outcome outcome;
     Timestamp ts;
@@ -181,13 +184,16 @@ Status outcomes_collect(Ctx *ctx, Coordinator *self, TxnName *from);
 /* deadlock.c. E_DEADLOCK if this waiter is the victim. */
 Status deadlock_note_wait(Ctx *ctx, Coordinator *self, RemoteWait *wait, const RowsResult *result,
                           int64_t asked_ns);
+Status deadlock_raise(Ctx *ctx, const char *cycle);
 void deadlock_end_wait(Coordinator *self, RemoteWait *wait);
 uint32_t deadlock_blockers(void *coordinator, int32_t pid, int32_t *out, uint32_t max);
 
 /* balance/status.c */
 ShardControl coordinator_control(Coordinator *self);
-/* Asks the sets for their sizes; those without a leader keep the old ones. */
-void status_measure(Coordinator *self);
+/* Asks the sets for their sizes; those without a leader keep the old ones. So do the rest once
+   `cancel` is set, which may be NULL. */
+void status_measure(Coordinator *self, const _Atomic bool *cancel);
+extern const struct RemoteMonitorOps status_monitor_ops;
 void status_encode_sizes(Coordinator *self, StrBuf *out);
 void status_decode_sizes(Coordinator *self, Str encoded);
 /* Of each piece in the reply to CALL_MEASURE. */

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Deadlocks that span lock tables. Each remote waiter reports its blockers at every poll, and
+// Deadlocks that span lock tables. Each remote waiter reports its blockers now and then, and
 // searches the graph of older remote waits and of waits in the home group. A cycle counts once all
 // its remote edges have been reported again, so its youngest remote waiter is the only victim.
+#include "base/hash.h"
 #include "shard/coord/coordinator.h"
 #include "txn/lock.h"
 
@@ -13,9 +14,14 @@ typedef struct Visit {
 
 typedef ARRAY(Visit) VisitList;
 
-static const RemoteWait *find_wait_locked(const Coordinator *self, int32_t pid)
+static RemoteWait **chain_of(Coordinator *self, int32_t pid)
 {
-    const RemoteWait *wait = self->waits;
+    return &self->waits[hash_u64((uint32_t)pid) % WAIT_CHAINS];
+}
+
+static const RemoteWait *find_wait_locked(Coordinator *self, int32_t pid)
+{
+    const RemoteWait *wait = *chain_of(self, pid);
 
     while (wait && wait->pid != pid)
         wait = wait->next;
@@ -88,6 +94,14 @@ static const char *find_cycle_locked(Coordinator *self, Scope *scope, const Remo
     return text;
 }
 
+Status deadlock_raise(Ctx *ctx, const char *cycle)
+{
+    error_raise(ctx, E_DEADLOCK, "deadlock detected");
+    error_detail(ctx, "%s", cycle);
+    error_hint(ctx, "The transaction was chosen as the victim; run it again.");
+    return E_DEADLOCK;
+}
+
 Status deadlock_note_wait(Ctx *ctx, Coordinator *self, RemoteWait *wait, const RowsResult *result,
                           int64_t asked_ns)
 {
@@ -96,9 +110,11 @@ Status deadlock_note_wait(Ctx *ctx, Coordinator *self, RemoteWait *wait, const R
 
     mutex_lock(&self->mutex);
     if (!wait->since_ns) {
-        *wait = (RemoteWait){
-            .next = self->waits, .pid = wait->pid, .set = wait->set, .since_ns = asked_ns};
-        self->waits = wait;
+        RemoteWait **chain = chain_of(self, wait->pid);
+
+        *wait =
+            (RemoteWait){.next = *chain, .pid = wait->pid, .set = wait->set, .since_ns = asked_ns};
+        *chain = wait;
     }
     wait->blockers = *result;
     wait->asked_ns = asked_ns;
@@ -109,18 +125,14 @@ Status deadlock_note_wait(Ctx *ctx, Coordinator *self, RemoteWait *wait, const R
     else
         cycle = find_cycle_locked(self, scope, wait, wait->suspected_ns);
     mutex_unlock(&self->mutex);
-    if (cycle) {
-        error_raise(ctx, E_DEADLOCK, "deadlock detected");
-        error_detail(ctx, "%s", cycle);
-        error_hint(ctx, "The transaction was chosen as the victim; run it again.");
-    }
+    Status st = cycle ? deadlock_raise(ctx, cycle) : OK;
     scope_close(scope);
-    return cycle ? E_DEADLOCK : OK;
+    return st;
 }
 
 void deadlock_end_wait(Coordinator *self, RemoteWait *wait)
 {
-    RemoteWait **at = &self->waits;
+    RemoteWait **at = chain_of(self, wait->pid);
 
     if (!wait->since_ns)
         return;

@@ -122,6 +122,44 @@ Status maps_put(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap *
     return st;
 }
 
+/* *out stays 0 if the relation's creator has not committed. */
+static Status find_set_leader(Ctx *ctx, Coordinator *self, RelationId relation, uint32_t slot,
+                              NodeId *out)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "shard map");
+    const ShardMap *map;
+    bool found;
+    Str row;
+
+    TRY(rows_get(ctx, scope, self->node->storage,
+                 &(KeyPlace){RELATION_SHARD_MAP, relation_key(&relation)}, &row, &found));
+    if (!found)
+        goto done;
+    TRY(map_cache_decode(ctx, self->maps, scope, relation, row, &map));
+    SetId set = shard_map_at_slot(map, slot)->set;
+    if (!self->service->is_down[set])
+        *out = self->leaders[set];
+done:
+    scope_close(scope);
+    return st;
+}
+
+Status maps_find_leader(Ctx *ctx, void *coordinator, RelationId relation, uint32_t slot,
+                        ShardLeader *out)
+{
+    Coordinator *self = coordinator;
+    ClusterView view = shard_home_view(self->service);
+    NodeId node = relation_is_sharded(relation) ? 0 : view.leader;
+    Status st =
+        relation_is_sharded(relation) ? find_set_leader(ctx, self, relation, slot, &node) : OK;
+
+    *out = (ShardLeader){.is_this_node = node == view.self};
+    if (out->is_this_node || (node && cluster_is_reachable(*self->service->home, node)))
+        out->node = node;
+    return st;
+}
+
 Status maps_moved(Ctx *ctx, const RemoteTxn *self)
 {
     if (txn_isolation(self->txn) == ISOLATION_READ_COMMITTED)

@@ -3,10 +3,10 @@
 // Commit records. A distributed transaction has committed if and only if its record is durable in
 // the home group or its anchor, and the record's timestamp is its commit timestamp (SHARD-6). One
 // that is neither open, held nor recorded is presumed aborted.
+#include "shard/coord/commit_record.h"
 #include "shard/coord/coordinator.h"
 #include "shard/delegate/delegate.h"
 
-#define FORMAT   1u
 #define NEWS_MAX 64u
 
 void outcomes_open(Coordinator *self, OpenCommit *commit)
@@ -50,25 +50,20 @@ static void note_timestamp(void *commit, Timestamp ts)
     ((OpenCommit *)commit)->ts = ts;
 }
 
-Str outcomes_row(char row[SETS_MAX], Str participants)
-{
-    row[0] = FORMAT;
-    memcpy(row + 1, participants.ptr, participants.len);
-    return str_make(row, participants.len + 1);
-}
-
 Status outcomes_record(Ctx *ctx, Coordinator *self, Txn *txn, OpenCommit *commit,
                        Timestamp bound_ts, Str participants)
 {
-    char row[SETS_MAX];
+    StrBuf row = {0};
 
+    commit_record_encode(&row, participants, STR(""));
     storage_raise_clock(self->node->storage, delegation_clock(self, bound_ts));
     txn_on_end(txn, note_timestamp, commit);
     txn_take_mark(txn);
     /* Past the READ ONLY check: a transaction may turn read-only after it has written. */
-    return writeset_put(ctx, (WriteSet *)txn_profile(txn).writes, RELATION_SHARD_OUTCOMES,
-                        txn_name_key(&commit->name), outcomes_row(row, participants),
-                        TIMESTAMP_MAX);
+    Status st = writeset_put(ctx, (WriteSet *)txn_profile(txn).writes, RELATION_SHARD_OUTCOMES,
+                             txn_name_key(&commit->name), strbuf_str(&row), TIMESTAMP_MAX);
+    strbuf_free(&row);
+    return st;
 }
 
 /* Later commits are at or above the result, and earlier ones installed. */
@@ -193,20 +188,22 @@ typedef struct Collection {
     const ShardService *service;
 } Collection;
 
-/* A set logs in timestamp order, so one that is durable past the commit has installed it. */
+/* A set logs in timestamp order, so one that is durable past the commit has installed it
+   (SHARD-28). */
 static Status collect_record(Ctx *ctx, void *arg, Str key, Str row)
 {
     Status st = OK;
     Collection *collection = arg;
     TxnName name = txn_name_decode(&(ByteReader){.rest = key});
+    Str sets = commit_record_parse(row).participants;
     Timestamp commit_ts;
     bool is_done;
 
     TRY(storage_newest(ctx, collection->storage, RELATION_SHARD_OUTCOMES, key, &commit_ts,
                        &is_done));
-    for (size_t i = 1; i < row.len; i++)
+    for (size_t i = 0; i < sets.len; i++)
         is_done = is_done &&
-                  collection->service->set_durable_ts[(uint8_t)row.ptr[i] % SETS_MAX] >= commit_ts;
+                  collection->service->set_durable_ts[(uint8_t)sets.ptr[i] % SETS_MAX] >= commit_ts;
     if (is_done)
         TRY(writeset_delete(ctx, collection->deletions, RELATION_SHARD_OUTCOMES, key,
                             TIMESTAMP_MAX));

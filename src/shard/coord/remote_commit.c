@@ -1,59 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Committing the branches. One that is alone commits in one phase. If one can be the anchor, the
+// Committing the branches. One that is alone commits in one phase. Several promise to a commit log,
+// which commits their writes with the record. Without a log, one of them may be the anchor: the
 // others prepare, and it commits with the record. Otherwise all that hold writes or locks prepare,
-// and the home leader logs the record; an anchor whose window has passed commits in that way too,
-// and so does a transaction with changes for a stream. tests/shard/commit.pml and anchor.pml are
-// the models.
+// and the home leader logs the record; an anchor or log whose window has passed commits in that way
+// too, and so does a transaction with changes for a stream. tests/shard/commit.pml, anchor.pml and
+// promise.pml are the models.
+#include "shard/balance/commit_logs.h"
+#include "shard/coord/commit_record.h"
 #include "shard/coord/remote_txn.h"
 #include "shard/delegate/delegate.h"
 #include "shard/set/participant.h"
+#include "shard/set/replicas.h"
 #include "txn/serial.h"
 
 static void failpoint(const RemoteTxn *self, const char *name)
 {
     shard_failpoint(self->coordinator->service, name, &self->coordinator->is_active);
-}
-
-/* One attempt each: a set that misses the decision asks for it. Until then a follower's read there
- * could miss the commit, so the client waits until the followers' clocks have passed it. */
-static void end_branches(RemoteTxn *self, Timestamp commit_ts, Str news)
-{
-    bool is_known = true;
-    Ctx ctx;
-
-    ctx_init(&ctx);
-    for (SetId set = 1; set <= self->last_set; set++) {
-        RemoteBranch *branch = self->branches[set];
-        if (!branch || shard_on_event_loop() || (self->is_held && !commit_ts) ||
-            !(branch->is_prepared || branch->call->call.is_open))
-            continue;
-        StrBuf *body = set_call_begin(branch->call, branch->is_prepared ? CALL_DECIDE : CALL_END,
-                                      (SetHeader){0});
-        strbuf_append_str(body, txn_name_key(&branch->name));
-        ASSERT(!branch->is_prepared || branch->name.parts[1] != 0);
-        bytes_put_u64(body, commit_ts);
-        strbuf_append_str(body, news);
-        remote_block(self);
-        call_send(&branch->call->call, branch->call->call.node);
-    }
-    for (SetId set = 1; set <= self->last_set; set++) {
-        RemoteBranch *branch = self->branches[set];
-        if (!branch)
-            continue;
-        if (branch->call->is_pending)
-            is_known &= call_receive(&ctx, &branch->call->call) == CALL_OK;
-        call_close(&branch->call->call);
-        branch->call->is_pending = false;
-        strbuf_clear(&branch->ops);
-        strbuf_clear(&branch->reads);
-        *branch = (RemoteBranch){.call = branch->call, .ops = branch->ops, .reads = branch->reads};
-    }
-    ctx_free(&ctx);
-    if (commit_ts && !is_known &&
-        (self->role == REMOTE_DELEGATED ||
-         txn_manager_is_delegating(self->coordinator->node->txns)))
-        shard_sleep(DELEGATION_NS);
 }
 
 /* SHARD-3: the branch was opened before this node's leadership is confirmed, and commits below the
@@ -123,7 +86,7 @@ static Status commit_alone(Ctx *ctx, RemoteTxn *self, SetId set, bool *has_commi
         self->phase = COMMIT_RECORDED;
     if (window.anchor && commit_ts) {
         failpoint(self, "decision-received");
-        end_branches(self, commit_ts, remote_reply(self, set)->rest);
+        remote_decide(self, commit_ts, remote_reply(self, set)->rest);
     }
     if (is_in_doubt) {
         error_clear(ctx);
@@ -133,17 +96,32 @@ done:
     return st;
 }
 
-static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnName name)
+/* With `promise_ts`, the sets may promise instead, at or above that. Their replies then keep the
+   promises. */
+static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnName name,
+                          Timestamp promise_ts)
 {
+    struct {
+        TxnName name;
+        Timestamp ts;
+    } head = {name, promise_ts};
+    static_assert(sizeof head == sizeof name + sizeof promise_ts, "sent as it is");
+
     self->phase = COMMIT_PREPARING;
-    for (uint32_t i = 0; i < sets->count; i++)
-        request_end(self, sets->ids[i], CALL_PREPARE, txn_name_key(&name));
-    Status st = remote_exchange(ctx, self);
     for (uint32_t i = 0; i < sets->count; i++) {
         RemoteBranch *branch = self->branches[sets->ids[i]];
-        branch->is_prepared = branch->call->result == CALL_OK;
+
+        if (branch->is_prepared) /* in an earlier attempt */
+            continue;
+        branch->is_preparing = true;
         branch->name = name;
+        request_end(self, sets->ids[i], promise_ts ? CALL_PROMISE : CALL_PREPARE,
+                    str_make((const char *)&head, promise_ts ? sizeof head : sizeof name));
     }
+    Status st = remote_exchange_or_park(ctx, self);
+    if (st == OK && shard_on_event_loop() &&
+        shard_failpoint_is_set(self->coordinator->service, "all-prepared"))
+        return shard_to_pool(ctx);
     for (uint32_t i = 0; st == OK && i < sets->count; i++) {
         ByteReader *reply = remote_reply(self, sets->ids[i]);
         Timestamp ts = bytes_take_u64(reply);
@@ -155,33 +133,85 @@ static Status prepare_all(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnNam
     return st;
 }
 
-/* An anchor without a quorum stops the other participants, so it must be as available as they are,
- * and survive the loss of a node. */
 static bool can_anchor(Coordinator *coordinator, const SetList *sets)
 {
     const SetInfo *all = coordinator->table.sets;
+    bool can = true;
 
     mutex_lock(&coordinator->mutex);
-    bool can = all[sets->ids[0]].policy.replicas >= 3;
     for (uint32_t i = 1; i < sets->count; i++)
-        can &= shard_policy_equal(&all[sets->ids[0]].policy, &all[sets->ids[i]].policy);
+        can &= set_can_anchor(&all[sets->ids[0]], &all[sets->ids[i]]);
     mutex_unlock(&coordinator->mutex);
     return can;
 }
 
-/* Leaves only the anchor in the list: its first set (SHARD-10). */
+static bool can_log_locked(const Coordinator *coordinator, SetId log, const SetList *sets)
+{
+    const SetInfo *all = coordinator->table.sets;
+    NodeId leader = coordinator->leaders[log];
+    bool can = leader && !coordinator->service->is_down[log];
+
+    for (uint32_t i = 0; can && i < sets->count; i++)
+        can = commit_log_serves(&all[log], &all[sets->ids[i]]);
+    return can;
+}
+
+/* The one that this node leads, or else one whose leader it reaches; 0: none. */
+static SetId choose_log(Coordinator *coordinator, const SetList *sets)
+{
+    NodeId own = shard_own_id(coordinator->service);
+    SetId ids[SETS_MAX];
+    uint32_t count = 0;
+
+    if (shard_failpoint_is_set(coordinator->service, "without-logs"))
+        return 0;
+    mutex_lock(&coordinator->mutex);
+    for (SetId id = 1; id <= coordinator->table.last; id++) {
+        if (can_log_locked(coordinator, id, sets))
+            ids[count++] = id;
+    }
+    mutex_unlock(&coordinator->mutex);
+    for (uint32_t i = 0; i < count; i++) {
+        SetHeader header = {.set = ids[i]};
+
+        if (replicas_participant(coordinator->service->replicas, &header)->is_serving) {
+            coordinator->leaders[ids[i]] = own; /* the directives tell of a handover a round late */
+            return ids[i];
+        }
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        SetId id = ids[(own + i) % count];
+
+        if (cluster_is_reachable(*coordinator->service->home, coordinator->leaders[id]))
+            return id;
+    }
+    return 0;
+}
+
+/* Leaves only the anchor in the list, which is its first set (SHARD-10). */
 static Status prepare_others(Ctx *ctx, RemoteTxn *self, SetList *sets)
 {
     TxnName name = self->branches[sets->ids[0]]->name;
     SetList others = {.count = sets->count - 1};
-    char bytes[SETS_MAX];
+    StrBuf promises = {0}, row = {0};
 
     memcpy(others.ids, sets->ids + 1, others.count);
     sets->count = 1;
-    Status st = prepare_all(ctx, self, &others, name);
-    Str row = outcomes_row(bytes, str_make((const char *)others.ids, others.count));
-    remote_put(self, sets->ids[0], RELATION_SHARD_OUTCOMES, txn_name_key(&name), &row);
-    return st;
+    if (self->has_record)
+        return OK;
+    Status st = prepare_all(ctx, self, &others, name, self->promise_ts);
+    if (st != OK)
+        return st;
+    self->has_record = true;
+    for (uint32_t i = 0; i < others.count; i++)
+        strbuf_append_str(&promises, remote_reply(self, others.ids[i])->rest);
+    commit_record_encode(&row, str_make((const char *)others.ids, others.count),
+                         strbuf_str(&promises));
+    remote_put(self, sets->ids[0], RELATION_SHARD_OUTCOMES, txn_name_key(&name),
+               &(Str){row.ptr, row.len});
+    strbuf_free(&promises);
+    strbuf_free(&row);
+    return OK;
 }
 
 /* So that the next call is never repeated, and an anchor's name is known. */
@@ -192,7 +222,9 @@ static Status open_branches(Ctx *ctx, RemoteTxn *self, const SetList *sets, bool
     RowsResult result;
 
     for (uint32_t i = 0; i < sets->count; i++) {
-        if (!self->branches[sets->ids[i]]->call->call.is_open || (i == 0 && needs_name))
+        const RemoteBranch *branch = self->branches[sets->ids[i]];
+
+        if ((!branch->call->call.is_open && !branch->is_prepared) || (i == 0 && needs_name))
             remote_request(self, sets->ids[i], CALL_ROWS, 0, NULL);
     }
     Status st = remote_exchange(ctx, self);
@@ -203,11 +235,59 @@ static Status open_branches(Ctx *ctx, RemoteTxn *self, const SetList *sets, bool
     return call_check(ctx, &first->call->call.reply);
 }
 
+/* The time that a commit would prefer now; 0: it would need the home group. */
+static Status peek_at_window(Ctx *ctx, RemoteTxn *self, Timestamp *out)
+{
+    Status st = OK;
+    CommitWindow window = {0};
+    bool is_open = true;
+
+    if (self->role == REMOTE_DELEGATED) {
+        TRY(delegated_await_renewal(ctx, self));
+        is_open = delegated_begin_commit(self, &window);
+        delegated_end_commit(self, false);
+    } else {
+        TRY(open_window(ctx, self->coordinator, &window));
+    }
+    *out = is_open && window.now_ts <= window.limit_ts ? window.now_ts : 0;
+done:
+    return st;
+}
+
+static void put_first(SetList *sets, SetId set)
+{
+    memmove(sets->ids + 1, sets->ids, sets->count++);
+    sets->ids[0] = (uint8_t)set;
+}
+
+/* Opens a branch in a commit log. `promise_ts` stays 0 if there is none to use. */
+static Status open_log(Ctx *ctx, RemoteTxn *self, const SetList *sets)
+{
+    Status st = OK;
+    Coordinator *coordinator = self->coordinator;
+    SetList all = *sets;
+    Timestamp now_ts = 0;
+
+    self->log = self->log ? self->log : choose_log(coordinator, sets);
+    if (!self->log)
+        return OK;
+    put_first(&all, self->log);
+    remote_queue(self, self->log, &(RowOp){.kind = (RowOpKind)BRANCH_OP_UNDO},
+                 txn_take_mark(self->txn));
+    TRY(open_branches(ctx, self, &all, true));
+    TRY(peek_at_window(ctx, self, &now_ts));
+    mutex_lock(&coordinator->mutex);
+    self->promise_ts = can_log_locked(coordinator, self->log, sets) ? now_ts : 0; /* SHARD-24 */
+    mutex_unlock(&coordinator->mutex);
+done:
+    return st;
+}
+
 Status remote_prepare_branches(Ctx *ctx, RemoteTxn *self, const SetList *sets, TxnName name)
 {
     Status st = open_branches(ctx, self, sets, false);
 
-    return st == OK ? prepare_all(ctx, self, sets, name) : st;
+    return st == OK ? prepare_all(ctx, self, sets, name, 0) : st;
 }
 
 static Status add_record(Ctx *ctx, RemoteTxn *self, const SetList *sets)
@@ -220,7 +300,7 @@ static Status add_record(Ctx *ctx, RemoteTxn *self, const SetList *sets)
 static Status prepare_on_leader(Ctx *ctx, RemoteTxn *self, const SetList *sets)
 {
     outcomes_open(self->coordinator, &self->commit);
-    Status st = prepare_all(ctx, self, sets, self->commit.name);
+    Status st = prepare_all(ctx, self, sets, self->commit.name, 0);
     return st == OK ? add_record(ctx, self, sets) : st;
 }
 
@@ -250,7 +330,7 @@ static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
     TRY(delegated_call(ctx, self, NULL));
     self->commit.name = txn_name_decode(reply);
     TRY(call_check(ctx, reply));
-    TRY(prepare_all(ctx, self, sets, self->commit.name));
+    TRY(prepare_all(ctx, self, sets, self->commit.name, 0));
     StrBuf *request = delegated_request(self, CALL_RECORD);
     strbuf_append_str(request, txn_name_key(&self->commit.name));
     bytes_put_u64(request, self->bound_ts);
@@ -271,7 +351,7 @@ static Status commit_on_follower(Ctx *ctx, RemoteTxn *self, const SetList *sets)
     mutex_unlock(&holder->mutex);
     shard_raise(&holder->floor_ts, ts);
     failpoint(self, "decision-received");
-    end_branches(self, ts, reply->rest);
+    remote_decide(self, ts, reply->rest);
 done:
     return st;
 }
@@ -281,15 +361,16 @@ static void list_participants(const RemoteTxn *self, SetList *out)
     out->count = 0;
     for (SetId set = 1; set <= self->last_set; set++) {
         const RemoteBranch *branch = self->branches[set];
-        if (branch && (branch->first_write || branch->call->call.is_open || branch->has_reads ||
-                       (self->is_held && branch->is_prepared)))
+        if (branch && set != self->log &&
+            (branch->first_write || branch->call->call.is_open || branch->has_reads ||
+             branch->is_prepared || branch->is_parked))
             out->ids[out->count++] = (uint8_t)set;
     }
 }
 
 static bool has_written(const RemoteTxn *self)
 {
-    bool has_written = txn_profile(self->txn).commits_locally;
+    bool has_written = txn_commits_locally(self->txn);
 
     for (SetId set = 1; !has_written && set <= self->last_set; set++)
         has_written = self->branches[set] && self->branches[set]->first_write;
@@ -305,11 +386,22 @@ Status remote_find_participants(Ctx *ctx, RemoteTxn *self, SetList *out)
     return st;
 }
 
+/* With several sets it also needs a commit log that this node leads. */
+static bool may_commit_on_loop(const RemoteTxn *self, const SetList *sets)
+{
+    TxnProfile profile = txn_profile(self->txn);
+
+    if (sets->count == 1)
+        return profile.waiter && set_call_is_local(self->branches[sets->ids[0]]->call);
+    return profile.waiter && self->waker.wake && !profile.serial;
+}
+
+/* An event loop may call it several times, and a pool thread after that. */
 Status remote_prepare(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
     /* SHARD-22 */
-    bool needs_home = txn_profile(self->txn).commits_locally || self->may_have_journaled;
+    bool needs_home = txn_commits_locally(self->txn) || self->may_have_journaled;
     bool has_committed = false;
     SetList sets;
 
@@ -319,15 +411,22 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self)
     if (!self->has_lost_branch &&
         (!has_written(self) ||
          (sets.count == 0 && !serial_has_read_any(txn_profile(self->txn).serial, true))))
-        return OK;
+        return shard_on_event_loop() && remote_is_spread(self) ? shard_to_pool(ctx) : OK;
     TRY(remote_enter_briefly(ctx, self));
     TRY(remote_find_participants(ctx, self, &sets));
     if (sets.count == 0)
         goto done;
-    if (shard_on_event_loop() && (sets.count > 1 || needs_home || !txn_profile(self->txn).waiter))
+    if (shard_on_event_loop() && (needs_home || !may_commit_on_loop(self, &sets)))
         TRY(shard_to_pool(ctx));
     remote_block(self);
-    bool is_anchored = sets.count > 1 && !needs_home && can_anchor(self->coordinator, &sets);
+    bool may_anchor = sets.count > 1 && !needs_home;
+    if (may_anchor && !self->promise_ts)
+        TRY(open_log(ctx, self, &sets));
+    if (self->promise_ts)
+        put_first(&sets, self->log);
+    else if (may_anchor && shard_on_event_loop())
+        TRY(shard_to_pool(ctx));
+    bool is_anchored = self->promise_ts || (may_anchor && can_anchor(self->coordinator, &sets));
     TRY(open_branches(ctx, self, &sets, is_anchored));
     if (is_anchored)
         TRY(prepare_others(ctx, self, &sets));
@@ -357,7 +456,7 @@ Status remote_complete(Ctx *ctx, RemoteTxn *self, Timestamp commit_ts)
     failpoint(self, "decision-logged");
     StrBuf news = {0};
     outcomes_put_news(self->coordinator, &news);
-    end_branches(self, commit_ts, strbuf_str(&news));
+    remote_decide(self, commit_ts, strbuf_str(&news));
     strbuf_free(&news);
 done:
     outcomes_close(self->coordinator, &self->commit);
@@ -371,9 +470,10 @@ void remote_abort(RemoteTxn *self)
     if (self->phase == COMMIT_PREPARING)
         outcomes_close(self->coordinator, &self->commit);
     mutex_lock(&self->mutex);
-    end_branches(self, 0, STR(""));
+    remote_decide(self, 0, STR(""));
     self->phase = COMMIT_NONE;
-    self->bound_ts = 0;
-    self->has_lost_branch = false;
+    self->bound_ts = self->promise_ts = 0;
+    self->log = 0;
+    self->has_lost_branch = self->has_record = false;
     (void)remote_leave(self, OK);
 }

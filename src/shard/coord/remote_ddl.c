@@ -145,7 +145,7 @@ Status remote_command(Ctx *ctx, RemoteTxn *self, const ShardCommand *command)
         if (map)
             TRY(settle(ctx, self, map));
         remote_block(self);
-        status_measure(self->coordinator);
+        status_measure(self->coordinator, ctx->cancel);
         director_inform(self->coordinator, 0);
     }
 done:

@@ -68,7 +68,7 @@ static Status steer(Ctx *ctx, const Snapshot *snapshot, uint32_t set, bool *is_n
     TRY(remote_enter_briefly(ctx, self));
     TRY(remote_steer(ctx, self, set));
     *is_near = txn_profile(self->txn).is_small && self->role != REMOTE_REPLICA_READER &&
-               coordinator->leaders[set] == shard_home_view(coordinator->service).self;
+               coordinator->leaders[set] == shard_own_id(coordinator->service);
 done:
     return remote_leave(self, st);
 }
@@ -102,7 +102,7 @@ static void choose_replicas(RemoteTxn *self, FragmentTask *tasks, uint32_t count
         places[i] = (TaskPlace){coordinator->table.sets[tasks[i].set].members,
                                 coordinator->leaders[tasks[i].set], tasks[i].wants_device};
     mutex_unlock(&coordinator->mutex);
-    load_place(&loads, shard_home_view(coordinator->service).self, places, count);
+    load_place(&loads, shard_own_id(coordinator->service), places, count);
     for (uint32_t i = 0; i < count; i++)
         ((SetCall *)tasks[i].call)->replica =
             places[i].node == coordinator->leaders[tasks[i].set] || tasks[i].lent_id

@@ -7,7 +7,8 @@
 #include "shard/coord/remote_txn.h"
 #include "storage/journal/journal.h"
 
-#define TRIM_NS (2000 * SHARD_MS_NS)
+#define TRIM_NS     (2000 * SHARD_MS_NS)
+#define FOUNDING_NS (10000 * SHARD_MS_NS)
 
 Status remote_journal(Ctx *ctx, RemoteTxn *self, const KeyPlace *near, const RowOp *op)
 {
@@ -53,13 +54,19 @@ bool remote_is_leading(void *arg)
     return ((const Coordinator *)arg)->is_leading;
 }
 
-static uint32_t list_sets(Coordinator *coordinator, RelationId relation, Shard out[SETS_MAX])
+typedef enum SetKinds { SETS_OF_SHARDS = 1, SETS_OF_RECORDS = 2 } SetKinds;
+
+static uint32_t list_sets(Coordinator *coordinator, SetKinds kinds, RelationId relation,
+                          Shard out[SETS_MAX])
 {
     uint32_t count = 0;
 
     mutex_lock(&coordinator->mutex);
     for (SetId id = 1; id <= coordinator->table.last; id++) {
-        if (set_may_have_rows(&coordinator->table.sets[id]))
+        const SetInfo *set = &coordinator->table.sets[id];
+
+        if (set_may_have_rows(set) &&
+            (kinds & (set->policy.is_log ? SETS_OF_RECORDS : SETS_OF_SHARDS)))
             out[count++] = (Shard){.set = id, .piece = relation};
     }
     mutex_unlock(&coordinator->mutex);
@@ -69,8 +76,8 @@ static uint32_t list_sets(Coordinator *coordinator, RelationId relation, Shard o
 RemoteScan *remote_scan_sets(const RemoteRead *request)
 {
     Shard sets[SETS_MAX];
-    uint32_t count =
-        list_sets(snapshot_remote(request->snapshot)->coordinator, request->relation, sets);
+    uint32_t count = list_sets(snapshot_remote(request->snapshot)->coordinator, SETS_OF_SHARDS,
+                               request->relation, sets);
 
     return count ? remote_scan_of(request, sets, count) : NULL;
 }
@@ -80,7 +87,9 @@ static uint64_t trim(Coordinator *coordinator, CallKind kind, Timestamp floor_ts
     Scope *scope = scope_open(NULL, "journals");
     Shard sets[SETS_MAX];
     SetCall *calls[SETS_MAX];
-    uint32_t count = coordinator->is_leading ? list_sets(coordinator, RELATION_JOURNAL, sets) : 0;
+    uint32_t count = coordinator->is_leading
+                         ? list_sets(coordinator, SETS_OF_SHARDS, RELATION_JOURNAL, sets)
+                         : 0;
     uint64_t bytes = 0;
     Ctx ctx;
 
@@ -110,18 +119,68 @@ void remote_trim_audit(void *arg, Timestamp floor_ts)
     trim(arg, CALL_TRIM_AUDIT, floor_ts);
 }
 
+/* Records hold rows. Those of all earlier commits must be deleted before the erasure's timestamp.
+ */
+static Status drain_logs(Ctx *ctx, Scope *scope, Coordinator *coordinator)
+{
+    Status st = OK;
+    Shard logs[SETS_MAX];
+    uint32_t count = list_sets(coordinator, SETS_OF_RECORDS, 0, logs);
+    Timestamp ts = txn_manager_cluster_ts(coordinator->node->txns), drained_ts = ts;
+
+    for (uint32_t i = 0; i < count; i++) {
+        SetCall *call = set_call_new(scope, coordinator, logs[i].set);
+
+        bytes_put_u64(set_call_begin(call, CALL_DRAIN, (SetHeader){0}), ts);
+        TRY(set_call_run(ctx, call));
+        Timestamp last_ts = bytes_take_u64(&call->call.reply);
+        drained_ts = MAX(drained_ts, last_ts);
+    }
+    if (count)
+        TRY(coordinator_tick(ctx, coordinator, drained_ts));
+done:
+    return st;
+}
+
+static bool has_founding_set(Coordinator *coordinator)
+{
+    bool has = false;
+
+    mutex_lock(&coordinator->mutex);
+    for (SetId id = 1; id <= coordinator->table.last; id++)
+        has |= coordinator->table.sets[id].phase == SET_FOUNDING;
+    mutex_unlock(&coordinator->mutex);
+    return has;
+}
+
+/* A set that is being founded has no rows. But if it is older than the erasure and takes no part,
+   later branches are reported as not erased. */
+static Status choose_erasure_ts(Ctx *ctx, Coordinator *coordinator, Timestamp *ts)
+{
+    int64_t deadline_ns = clock_mono_ns() + FOUNDING_NS;
+
+    for (;; coordinator_rest(coordinator, 10 * SHARD_MS_NS)) {
+        *ts = txn_manager_cluster_ts(coordinator->node->txns);
+        if (!has_founding_set(coordinator) || clock_mono_ns() > deadline_ns)
+            return OK;
+        if (ctx_check_cancel(ctx) != OK)
+            return ctx->error.status;
+    }
+}
+
 Status remote_erase_sets(Ctx *ctx, void *arg, Timestamp *ts, StrBuf *ids)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "erase");
     Coordinator *coordinator = arg;
     Shard sets[SETS_MAX];
-    uint32_t count = list_sets(arg, RELATION_COMPLIANCE, sets);
 
     coordinator->erasures_count++;
     TRY(coordinator_check(ctx, arg));
     TRY(move_await_none(ctx, coordinator));
-    *ts = txn_manager_cluster_ts(coordinator->node->txns); /* above what a move has just deleted */
+    TRY(drain_logs(ctx, scope, coordinator));
+    TRY(choose_erasure_ts(ctx, coordinator, ts)); /* above what a move has just deleted */
+    uint32_t count = list_sets(arg, SETS_OF_SHARDS | SETS_OF_RECORDS, RELATION_COMPLIANCE, sets);
     for (uint32_t i = 0; i < count; i++) {
         SetCall *call = set_call_new(scope, arg, sets[i].set);
         bytes_put_u64(set_call_begin(call, CALL_ERASE, (SetHeader){0}), *ts);

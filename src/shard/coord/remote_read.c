@@ -2,20 +2,27 @@
 //
 // Look-ups and scans over shards. A scan merges its shards by key, so it has the order of a local
 // one, and fetches growing chunks, so a LIMIT stays cheap. When one shard's chunk runs out, all
-// that are nearly used up are refilled in the same round.
+// that are nearly used up are refilled in the same round. A shard of which the coordinator has a
+// copy is not asked (piece_copies.h).
 #include "exec/fragment/filtered_scan.h"
-#include "shard/coord/remote_txn.h"
+#include "shard/coord/piece_copies.h"
+#include "storage/overflow/overflow.h"
 
 #define FIRST_CHUNK_ROWS  32u
 #define CHUNK_ROWS_MAX    2048u
 /* Of each shard, when many scans start together. */
 #define START_ROWS_MIN    4u
 #define START_CURSORS_MAX 4096u
+/* Of each copy at first, since its next rows cost no round trip. */
+#define FIRST_COPIED_ROWS 2u
 /* The rows that the shards of a filtered scan may read together in its first round, and the least
    and the most for each in any round. */
 #define FIRST_WORK        32768u
 #define SHARD_WORK_MIN    2048u
 #define SHARD_WORK_MAX    (1u << 20)
+
+/* A longer queue of operations is not searched for a row. */
+#define SEARCHED_BYTES_MAX ((size_t)4 << 10)
 
 typedef struct ShardCursor {
     Shard shard;
@@ -34,12 +41,20 @@ typedef struct MergedScan {
     WriteMark own_mark;
     KeyRange range;
     bool descending;
-    uint64_t rows_count; /* so far */
+    uint64_t rows_count;   /* so far */
+    RelationId relation;   /* 0: its shards are never copied */
+    uint32_t shards_count; /* of the relation */
     uint32_t count, heap_count;
     ShardCursor *cursors, **heap;
     const FilteredRead *filtered; /* NULL: the shards send whole rows, and all of them */
     uint32_t work_max;            /* of each shard in its next round */
 } MergedScan;
+
+/* What each shard gives in a round. A set limits the bytes by itself. */
+typedef struct ChunkSize {
+    uint32_t rows, copied_rows;
+    size_t copied_bytes;
+} ChunkSize;
 
 WriteMark remote_own_mark(const Snapshot *snapshot)
 {
@@ -89,11 +104,76 @@ done:
     return st;
 }
 
+/* Answers the keys whose shards have copies, and takes their shards away. */
+static Status get_from_copies(Ctx *ctx, const RemoteRead *request, const Shard **shards, Str *rows,
+                              bool *found, uint32_t *left)
+{
+    Status st = OK;
+    const Snapshot *snapshot = request->snapshot;
+    RemoteTxn *self = snapshot_remote(snapshot);
+    PieceRead read = {.read_ts = snapshot->cluster_ts, .own_mark = remote_own_mark(snapshot)};
+    const ShardMap *map = NULL;
+
+    for (uint32_t i = 0; i < request->keys_count; i++) {
+        RelationId relation = request->relations ? request->relations[i] : request->relation;
+
+        if (relation != read.relation) {
+            TRY(maps_at_snapshot(ctx, self, snapshot, relation, &map));
+            read.relation = relation;
+            read.shards_count = map->count;
+        }
+        read.shard = shards[i];
+        TRY(copies_note_probe(ctx, self, &read, request->keys_count));
+        const PieceCopy *copy = copies_find(self, &read);
+
+        if (!copy)
+            continue;
+        found[i] = piece_copy_get(copy, request->keys[i], &rows[i]);
+        if (found[i])
+            rows[i] = str_copy(request->scope, rows[i]);
+        shards[i] = NULL;
+        --*left;
+    }
+    TRY(remote_check_drawn(ctx, self));
+done:
+    return st;
+}
+
+/* A row that the transaction has just written is still in its branch's queue, so reading it back
+   needs no call. Anything but a plain write of a whole row is left to the set. */
+static bool get_from_queue(const RemoteRead *request, const Shard *shard, Str *row)
+{
+    const RemoteBranch *branch = snapshot_remote(request->snapshot)->branches[shard->set];
+    bool is_found = false;
+    Str newest = {0};
+
+    if (!branch || branch->ops.len > SEARCHED_BYTES_MAX || branch->ops.len != branch->certain_bytes)
+        return false;
+    for (ByteReader ops = {.rest = strbuf_str(&branch->ops)}; ops.rest.len && !ops.bad;) {
+        WriteMark mark;
+        RowOp op;
+
+        row_op_decode(&ops, &op, &mark);
+        if ((int)op.kind >= BRANCH_OP_UNDO) {
+            is_found = false;
+        } else if (op.relation == shard->piece && str_equal(op.key, request->keys[0])) {
+            is_found = op.kind == ROW_OP_PUT && mark < remote_own_mark(request->snapshot) &&
+                       !overflow_is_stub(op.row);
+            newest = op.row;
+        }
+    }
+    if (is_found)
+        *row = str_copy(request->scope, newest);
+    return is_found;
+}
+
 Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map, Str *rows,
                        bool *found)
 {
     Status st = OK;
     RemoteTxn *self = snapshot_remote(request->snapshot);
+    bool may_use_copies = rows && !map;
+    uint32_t left = request->keys_count;
 
     TRY(remote_enter_briefly(ctx, self));
     TRY(remote_settle_batch(ctx, self));
@@ -115,7 +195,13 @@ Status remote_get_from(Ctx *ctx, const RemoteRead *request, const ShardMap *map,
     if (spread == READ_ONE_SET && request->keys_count)
         TRY(remote_steer(ctx, self, shards[0]->set));
     TRY(read_time_prepare(ctx, self, spread, request->snapshot->cluster_ts));
-    for (uint32_t left = request->keys_count; left;) {
+    if (may_use_copies && left == 1 && get_from_queue(request, shards[0], rows)) {
+        *found = true;
+        goto done;
+    }
+    if (may_use_copies && copies_begin_round(self))
+        TRY(get_from_copies(ctx, request, shards, rows, found, &left));
+    while (left) {
         TRY(ctx_check_cancel(ctx));
         TRY(get_round(ctx, request, shards, rows, found, &left));
     }
@@ -243,24 +329,6 @@ static void request_chunk(MergedScan *scan, const ShardCursor *cursor, uint32_t 
     key_range_encode(out, rest_of_range(scan, cursor));
 }
 
-static void request_chunks(MergedScan *scan, uint32_t rows)
-{
-    ShardCursor *end = scan->cursors + scan->count;
-    bool is_needed = false;
-
-    for (ShardCursor *cursor = scan->cursors; cursor < end; cursor++)
-        is_needed |= is_starved(cursor);
-    for (ShardCursor *cursor = scan->cursors; cursor < end; cursor++) {
-        cursor->is_asked = is_needed && is_low(cursor);
-        if (cursor->is_asked && scan->filtered)
-            request_filtered(scan, cursor, rows);
-        else if (cursor->is_asked)
-            request_chunk(scan, cursor, rows);
-    }
-    if (is_needed)
-        scan->work_max = MIN(2 * scan->work_max, SHARD_WORK_MAX);
-}
-
 /* Keeps the rows that the merge has not taken yet, and appends the new ones. */
 static void extend_chunk(ShardCursor *cursor, Str rows)
 {
@@ -277,6 +345,66 @@ static void extend_chunk(ShardCursor *cursor, Str rows)
     strbuf_append_str(chunk, rows);
     cursor->unread = (ByteReader){.rest = strbuf_str(chunk)};
     cursor->is_started = true;
+}
+
+static PieceRead piece_read(const MergedScan *scan, const ShardCursor *cursor)
+{
+    return (PieceRead){&cursor->shard, scan->read_ts, scan->own_mark, scan->relation,
+                       scan->shards_count};
+}
+
+/* False if the cursor's shard must be asked. */
+static bool read_copy(MergedScan *scan, ShardCursor *cursor, ChunkSize size)
+{
+    PieceRead read = piece_read(scan, cursor);
+    const PieceCopy *copy = scan->relation ? copies_find(scan->remote, &read) : NULL;
+    StrBuf pairs = {0};
+
+    if (!copy)
+        return false;
+    cursor->has_more = piece_copy_scan(copy, rest_of_range(scan, cursor), scan->descending,
+                                       size.copied_rows, size.copied_bytes, &pairs);
+    extend_chunk(cursor, strbuf_str(&pairs));
+    strbuf_free(&pairs);
+    step(cursor);
+    return true;
+}
+
+static void request_chunks(MergedScan *scan, ChunkSize size)
+{
+    ShardCursor *end = scan->cursors + scan->count;
+    bool is_needed = false;
+
+    for (ShardCursor *cursor = scan->cursors; cursor < end; cursor++)
+        is_needed |= is_starved(cursor);
+    for (ShardCursor *cursor = scan->cursors; cursor < end; cursor++) {
+        cursor->is_asked = is_needed && is_low(cursor) && !read_copy(scan, cursor, size);
+        if (cursor->is_asked && scan->filtered)
+            request_filtered(scan, cursor, size.rows);
+        else if (cursor->is_asked)
+            request_chunk(scan, cursor, size.rows);
+    }
+    if (is_needed)
+        scan->work_max = MIN(2 * scan->work_max, SHARD_WORK_MAX);
+}
+
+/* Only the start of a scan is a probe: its later rows would cost the same in a copy. */
+static Status note_probes(Ctx *ctx, MergedScan **scans, uint32_t count)
+{
+    Status st = OK;
+    RemoteTxn *self = scans[0]->remote;
+
+    if (!scans[0]->relation || scans[0]->cursors->is_started || !copies_begin_round(self))
+        return OK;
+    for (uint32_t k = 0; k < count; k++) {
+        for (uint32_t i = 0; i < scans[k]->count; i++) {
+            PieceRead read = piece_read(scans[k], &scans[k]->cursors[i]);
+
+            TRY(copies_note_probe(ctx, self, &read, count * scans[k]->count));
+        }
+    }
+done:
+    return st;
 }
 
 static Status take_chunks(Ctx *ctx, MergedScan *scan)
@@ -304,8 +432,8 @@ done:
     return st;
 }
 
-/* For scans with the same snapshot and direction; `rows` of each shard. */
-static Status refill(Ctx *ctx, MergedScan **scans, uint32_t count, uint32_t rows)
+/* For scans with the same snapshot and direction. */
+static Status refill(Ctx *ctx, MergedScan **scans, uint32_t count, ChunkSize size)
 {
     Status st = OK;
     RemoteTxn *self = scans[0]->remote;
@@ -317,8 +445,9 @@ static Status refill(Ctx *ctx, MergedScan **scans, uint32_t count, uint32_t rows
         TRY(remote_steer(ctx, self, scans[0]->cursors->shard.set));
     TRY(read_time_prepare(ctx, self, is_one_set ? READ_ONE_SET : READ_SEVERAL_SETS,
                           scans[0]->read_ts));
+    TRY(note_probes(ctx, scans, count));
     for (uint32_t k = 0; k < count; k++)
-        request_chunks(scans[k], rows);
+        request_chunks(scans[k], size);
     TRY(remote_exchange(ctx, self));
     TRY(read_time_accept(ctx, self));
     TRY(remote_check_drawn(ctx, self));
@@ -353,8 +482,11 @@ static Status scan_next(Ctx *ctx, RemoteScan *base, Str *keys, Str *values, uint
 {
     MergedScan *scan = (MergedScan *)base;
     uint32_t first_rows = scan->filtered ? scan->filtered->first_rows : FIRST_CHUNK_ROWS;
-    Status st =
-        refill(ctx, &scan, 1, (uint32_t)MIN(first_rows + 4 * scan->rows_count, CHUNK_ROWS_MAX));
+    uint32_t rows = (uint32_t)MIN(first_rows + 4 * scan->rows_count, CHUNK_ROWS_MAX);
+    ChunkSize size = {.rows = rows,
+                      .copied_rows = (uint32_t)MIN(FIRST_COPIED_ROWS + 2 * scan->rows_count, rows),
+                      .copied_bytes = CALL_BYTES_TARGET / scan->count + 1};
+    Status st = refill(ctx, &scan, 1, size);
     bool has_more;
 
     *count = st == OK ? merge_rows(scan, keys, values, max, &has_more) : 0;
@@ -399,6 +531,8 @@ Status remote_scan(Ctx *ctx, const RemoteRead *request, RemoteScan **out)
         *out = remote_scan_of(request, shard_map_at_slot(map, slot), 1);
     else
         *out = remote_scan_of(request, map->shards, map->count);
+    ((MergedScan *)*out)->relation = request->relation;
+    ((MergedScan *)*out)->shards_count = map->count;
 done:
     return remote_leave(self, st);
 }
@@ -472,8 +606,10 @@ Status remote_start_scans(Ctx *ctx, const RemoteRead *request, const KeyRange *r
             scans[end] = (MergedScan *)scan;
             cursors += scans[end]->count;
         }
+        uint32_t shard_rows = MAX(rows / scans[first]->count, START_ROWS_MIN);
+
         TRY(refill(ctx, scans + first, end - first,
-                   MAX(rows / scans[first]->count, START_ROWS_MIN)));
+                   (ChunkSize){shard_rows, shard_rows, CALL_BYTES_TARGET / cursors + 1}));
     }
     for (uint32_t i = 0; i < count; i++) {
         out[i].keys = scope_new_array(request->scope, Str, rows);
@@ -488,7 +624,7 @@ Status remote_is_far(Ctx *ctx, const RemoteRead *request, bool *out)
 {
     Status st = OK;
     RemoteTxn *self = snapshot_remote(request->snapshot);
-    NodeId node = shard_home_view(self->coordinator->service).self;
+    NodeId node = shard_own_id(self->coordinator->service);
     const ShardMap *map = NULL;
 
     *out = false;

@@ -5,6 +5,8 @@
 #include "shard/coord/remote_txn.h"
 
 #include "catalog/sequence.h"
+#include "cluster/protocol.h"
+#include "shard/coord/piece_copies.h"
 #include "shard/delegate/delegate.h"
 #include "txn/replica.h"
 
@@ -18,6 +20,10 @@ static RemoteTxn *start(void *coordinator, Txn *txn)
     self->scope = scope;
     self->scratch = scope_open(scope, "operation");
     self->maps = u64map_new(scope);
+    self->notes_moves =
+        cluster_protocol(*self->coordinator->service->home) >= PROTOCOL_DIRECTORY_FORMAT_6;
+    if (self->notes_moves) /* the same protocol has LINK_LOOP_CALLS */
+        self->waker = txn_waker(txn);
     mutex_init(&self->mutex);
     strbuf_init_in(&self->fetched_key, scope);
     self->role = txn_is_delegated(txn) ? REMOTE_DELEGATED
@@ -38,17 +44,52 @@ static void end(RemoteTxn *self)
         holder_remove(self->coordinator->holder, self);
     call_close(&self->delegated.call);
     strbuf_free(&self->delegated.locks);
+    self->txn = NULL;
+    if (!self->tail_ts)
+        remote_free(self);
+}
+
+void remote_free(RemoteTxn *self)
+{
     mutex_free(&self->mutex);
     scope_close(self->scope);
 }
 
-static bool is_spread(const RemoteTxn *self)
+static bool has_channel(const RemoteTxn *self, bool counts_loop_lines)
 {
-    bool is_spread = self->role == REMOTE_REPLICA_READER || self->arrival.len;
+    for (SetId set = 1; set <= self->last_set; set++) {
+        const Channel *channel =
+            self->branches[set] ? self->branches[set]->call->call.channel : NULL;
 
-    for (SetId set = 1; !is_spread && set <= self->last_set; set++)
-        is_spread = self->branches[set] && self->branches[set]->call->call.channel;
-    return is_spread;
+        if (channel && (counts_loop_lines || !channel_loop(channel)))
+            return true;
+    }
+    return false;
+}
+
+static bool is_tied_elsewhere(const RemoteTxn *self)
+{
+    return self->role == REMOTE_REPLICA_READER || self->arrival.len || self->delegated.has_proxy;
+}
+
+bool remote_is_spread(const RemoteTxn *self)
+{
+    return is_tied_elsewhere(self) || self->phase == COMMIT_PREPARING || has_channel(self, true);
+}
+
+static bool needs_pool(const RemoteTxn *self)
+{
+    return is_tied_elsewhere(self) || has_channel(self, false);
+}
+
+static BranchCalls count_calls(const RemoteTxn *self)
+{
+    return self->calls;
+}
+
+static bool can_follow(const RemoteTxn *self)
+{
+    return self->notes_moves;
 }
 
 const RemoteOps remote_txn_ops = {
@@ -56,6 +97,7 @@ const RemoteOps remote_txn_ops = {
               .scan = remote_scan,
               .start_scans = remote_start_scans,
               .is_far = remote_is_far,
+              .has_copies = remote_has_copies,
               .split = remote_split,
               .changes = remote_changes,
               .scan_sets = remote_scan_sets,
@@ -63,8 +105,13 @@ const RemoteOps remote_txn_ops = {
     .delegation = &delegation_ops,
     .start = start,
     .end = end,
-    .is_spread = is_spread,
+    .is_spread = remote_is_spread,
+    .needs_pool = needs_pool,
+    .count_calls = count_calls,
+    .drop_copies = remote_drop_copies,
     .row = remote_row,
+    .follow = remote_follow,
+    .can_follow = can_follow,
     .flush = remote_flush,
     .check_writes = remote_check_writes,
     .command = remote_command,
@@ -81,6 +128,8 @@ const RemoteOps remote_txn_ops = {
     .trim_audit = remote_trim_audit,
     .erase_sets = remote_erase_sets,
     .blockers = deadlock_blockers,
+    .find_leader = maps_find_leader,
+    .monitor = &status_monitor_ops,
 };
 
 static Status check_role(Ctx *ctx, const RemoteTxn *self)
@@ -97,7 +146,8 @@ static Status check_role(Ctx *ctx, const RemoteTxn *self)
 Status remote_enter_briefly(Ctx *ctx, RemoteTxn *self)
 {
     mutex_lock(&self->mutex);
-    return self->has_lost_branch ? storage_leader_changed(ctx) : check_role(ctx, self);
+    Status st = self->has_lost_branch ? storage_leader_changed(ctx) : check_role(ctx, self);
+    return st == OK && self->parked_count ? remote_collect(ctx, self) : st;
 }
 
 Status remote_enter(Ctx *ctx, RemoteTxn *self)
@@ -114,7 +164,7 @@ Status remote_steer(Ctx *ctx, RemoteTxn *self, SetId set)
     const ShardService *service = self->coordinator->service;
     NodeId node = self->coordinator->leaders[set];
     txn_offer_route(self->txn, false);
-    if (!node || node == shard_home_view(service).self || service->is_down[set] ||
+    if (!node || node == shard_own_id(service) || service->is_down[set] ||
         !cluster_is_reachable(*service->home, node))
         return OK;
     if (node == shard_home_view(service).leader && shard_failpoint_is_set(service, EAGER_LEASES))
@@ -193,6 +243,7 @@ RemoteBranch *remote_branch(RemoteTxn *self, SetId set)
         branch->call = set_call_new(self->scope, self->coordinator, set);
         strbuf_init_in(&branch->ops, self->scope);
         strbuf_init_in(&branch->reads, self->scope);
+        strbuf_init_in(&branch->posted_fetch, self->scope);
         self->last_set = MAX(self->last_set, set);
     }
     return self->branches[set];
@@ -206,9 +257,12 @@ StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read
         *is_new = !branch->call->is_pending;
     if (branch->call->is_pending)
         return &branch->call->call.request;
+    ASSERT(!branch->is_parked);
+    branch->posted_fetch.len = 0;
     ASSERT(kind == CALL_ROWS || branch->certain_bytes == branch->ops.len);
     TxnProfile profile = txn_profile(self->txn);
     SetHeader header = {.pid = profile.pid,
+                        .flags = self->notes_moves ? HEADER_NOTES_MOVES : 0,
                         .keeps_snapshot = txn_isolation(self->txn) != ISOLATION_READ_COMMITTED,
                         .late_max = profile.late_max,
                         .read_ts = read_ts,
@@ -217,11 +271,26 @@ StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read
     return set_call_begin(branch->call, kind, header);
 }
 
-/* Nothing of the request has been applied. What cannot be refused stays queued. */
-static void withdraw(RemoteBranch *branch)
+void remote_withdraw(RemoteBranch *branch)
 {
-    branch->call->is_pending = branch->has_replied = false;
+    branch->call->is_pending = branch->has_replied = branch->is_preparing = false;
     branch->ops.len = branch->certain_bytes;
+}
+
+void remote_note_result(RemoteTxn *self, RemoteBranch *branch, Status st, bool had_writes)
+{
+    const SetCall *call = branch->call;
+
+    if (call->call.local)
+        self->calls.local_count++;
+    else
+        self->calls.remote_count++;
+    self->has_lost_branch |= st != OK && !call->call.is_open && (call->was_open || had_writes);
+    if (branch->is_preparing)
+        branch->is_prepared = call->result == CALL_OK;
+    else if (!call->call.is_open)
+        branch->name = (TxnName){0};
+    branch->is_preparing = false;
 }
 
 static bool finish(Ctx *ctx, RemoteTxn *self, RemoteBranch *branch)
@@ -229,14 +298,11 @@ static bool finish(Ctx *ctx, RemoteTxn *self, RemoteBranch *branch)
     Status st = set_call_finish(ctx, branch->call);
 
     if (st == STATUS_TO_POOL && branch->call->result == CALL_REFUSED) {
-        withdraw(branch);
+        remote_withdraw(branch);
         return false;
     }
-    self->has_lost_branch |= st != OK && !branch->call->call.is_open &&
-                             (branch->call->was_open || branch->certain_bytes);
+    remote_note_result(self, branch, st, branch->certain_bytes != 0);
     branch->ops.len = branch->certain_bytes = 0;
-    if (!branch->call->call.is_open)
-        branch->name = (TxnName){0};
     return st == OK;
 }
 
@@ -251,7 +317,7 @@ static Status check_loop(Ctx *ctx, RemoteTxn *self)
     }
     for (SetId set = 1; !is_local && set <= self->last_set; set++) {
         if (self->branches[set] && self->branches[set]->call->is_pending)
-            withdraw(self->branches[set]);
+            remote_withdraw(self->branches[set]);
     }
     return is_local ? OK : shard_to_pool(ctx);
 }

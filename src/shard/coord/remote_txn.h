@@ -15,8 +15,12 @@ typedef struct RemoteBranch {
     StrBuf ops;                     /* not sent yet */
     size_t certain_bytes;           /* of those, the leading ones that cannot be refused */
     WriteMark first_write, last_op; /* 0: none */
-    bool is_prepared;
-    StrBuf reads; /* what a SERIALIZABLE commit has it validate; empty: not such a commit */
+    bool is_preparing, is_prepared;
+    bool is_parked;      /* its call is posted, and remote_collect has not taken the reply */
+    bool posted_writes;  /* that call has some that cannot be refused */
+    StrBuf posted_fetch; /* the operation, while the call's reply may serve it; else empty */
+    bool is_told;        /* the outcome has been sent */
+    StrBuf reads;        /* what a SERIALIZABLE commit has it validate; empty: not such a commit */
     bool has_reads;
     TxnName name;     /* that it is prepared under; until then its own, or zeros */
     bool has_replied; /* in the last exchange */
@@ -39,15 +43,18 @@ typedef struct Delegated {
     Claim claim;
     Oid database;
     StrBuf locks;
-    bool has_proxy;     /* or may have */
-    bool is_committing; /* in one phase */
-    bool is_released;   /* it has moved to the leader, and can be ended */
-    Timestamp held_ts;  /* the leader keeps its history from here on; 0: no need */
+    _Atomic bool has_proxy; /* or may have */
+    bool is_committing;     /* in one phase */
+    bool is_released;       /* it has moved to the leader, and can be ended */
+    Timestamp held_ts;      /* the leader keeps its history from here on; 0: no need */
 
     Call call; /* to the leader */
     bool has_reported_wait;
+    bool has_left_wait; /* it has given up a wait for a lock, for which its proxy is still queued */
     uint64_t errand_hold; /* the number of the hold that it has left as an errand; 0: none */
+    Timestamp awaited_ts; /* the upper bound that its snapshot must reach; 0: none */
     DelegatedStatement statement;
+    /* The number of the newest snapshot. That of a statement which inherits one does not count. */
     uint64_t statements_count;
     Timestamp leader_ts;  /* the snapshot of a statement without a lease */
     size_t vouched_bytes; /* the part of `locks` that it held when it got that */
@@ -55,6 +62,9 @@ typedef struct Delegated {
     bool is_fixed, is_exact; /* read_ts will not be raised; it needs no check in any set */
     bool was_behind;         /* the last attempt failed that check */
     bool has_waited;         /* for a row, in any attempt of the outermost statement */
+    /* Exact, and from a wait of the outermost statement; 0: none. An older snapshot that turns out
+       to be behind is replaced by it, through `retry_ts`, which only the next attempt uses. */
+    Timestamp waited_ts, retry_ts;
     /* Of a further snapshot that needs no check: the last one if the statement has several, and
        else the first of a constraint. 0: none. */
     Timestamp exact_ts;
@@ -62,6 +72,7 @@ typedef struct Delegated {
 } Delegated;
 
 struct RemoteTxn {
+    CommitTail tail; /* first */
     Coordinator *coordinator;
     Txn *txn;
     enum { REMOTE_LEADER, REMOTE_DELEGATED, REMOTE_REPLICA_READER } role;
@@ -74,7 +85,15 @@ struct RemoteTxn {
     RemoteBranch *branches[SETS_MAX];
     bool has_lost_branch; /* it can only be rolled back as a whole */
     bool has_changed_maps, is_waiting;
+    bool notes_moves; /* the cluster knew ROW_OP_NOTE_MOVE when it began */
+    TxnWaker waker;   /* without one, no call is parked */
+    BranchCalls calls;
+    uint32_t parked_count;
+    int64_t posted_ns;
     bool may_have_journaled; /* it may have written to a set's change journal (SHARD-22) */
+
+    struct PieceCopies *copies; /* of the outermost statement; NULL: it has probed little */
+    uint64_t probe_rounds;      /* of that statement */
 
     RelationId batch_relation; /* of the queued operations that can be refused; 0: none */
     bool batch_failed;
@@ -84,6 +103,14 @@ struct RemoteTxn {
     StrBuf fetched_key;
 
     Timestamp bound_ts; /* the greatest of its prepared branches */
+    /* A commit that an event loop has begun goes on from these three. */
+    SetId log;            /* that it has chosen; 0: none */
+    Timestamp promise_ts; /* 0: it has not decided to use that */
+    bool has_record;      /* the anchor has been given the record */
+    /* Of the tail, which frees it in place of the transaction's end. */
+    Timestamp tail_ts; /* 0: there is none */
+    Str news;
+    bool is_unheard; /* a participant has not confirmed the outcome */
     OpenCommit commit;
     enum { COMMIT_NONE, COMMIT_PREPARING, COMMIT_RECORDED } phase;
     bool is_held; /* its branches are those of a prepared transaction, and do not end with it */
@@ -109,6 +136,12 @@ RemoteBranch *remote_branch(RemoteTxn *self, SetId set);
 StrBuf *remote_request(RemoteTxn *self, SetId set, CallKind kind, Timestamp read_ts, bool *is_new);
 /* Sends all calls that are begun, and awaits all; returns the first error. */
 Status remote_exchange(Ctx *ctx, RemoteTxn *self);
+/* Nothing of the begun call has been applied. What cannot be refused stays queued. */
+void remote_withdraw(RemoteBranch *branch);
+/* After a call has ended with `st`. */
+void remote_note_result(RemoteTxn *self, RemoteBranch *branch, Status st, bool had_writes);
+bool remote_is_spread(const RemoteTxn *self);
+void remote_free(RemoteTxn *self);
 /* SHARD-21: before a statement acts on a set's rows, which may be those of a newer leader. */
 Status remote_check_drawn(Ctx *ctx, RemoteTxn *self);
 
@@ -117,11 +150,20 @@ static inline ByteReader *remote_reply(RemoteTxn *self, SetId set)
     return &self->branches[set]->call->call.reply;
 }
 
+/* remote_park.c. As remote_exchange, but an event loop posts its calls to other nodes and returns
+   STATUS_TO_POOL. The next attempt, there or on the pool, collects the replies when it enters. */
+Status remote_exchange_or_park(Ctx *ctx, RemoteTxn *self);
+Status remote_collect(Ctx *ctx, RemoteTxn *self);
+/* For work that cannot stop. A branch whose reply an event loop would have to await is lost. */
+void remote_collect_quietly(RemoteTxn *self);
+/* Asks the server to step the session again on its loop, unless the replies are overdue. */
+void remote_park(const RemoteTxn *self);
+
 /* delegate/read_time.c: before the requests of a read, for each, and after their exchange. */
 typedef enum ReadSpread { READ_ONE_SET, READ_SEVERAL_SETS, READ_UNCHECKED } ReadSpread;
 Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp ts);
-/* When a row's lock was not granted within one poll. May ask for a retry at an exact snapshot. */
-Status read_time_before_wait(Ctx *ctx, RemoteTxn *self, bool may_leave_queue);
+/* While it waits for a row's lock: gets an exact timestamp from before the grant. */
+Status read_time_note_wait(Ctx *ctx, RemoteTxn *self);
 /* Before any other request that has a timestamp. */
 Status read_time_fix(Ctx *ctx, RemoteTxn *self);
 void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header);
@@ -138,6 +180,9 @@ void maps_forget(RemoteTxn *self);
 /* The map that its reads have used; *out NULL: the relation is younger than its snapshot. */
 Status maps_of_reads(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap **out);
 Status maps_put(Ctx *ctx, RemoteTxn *self, RelationId relation, const ShardMap *map);
+/* By the newest committed map, outside any transaction. */
+Status maps_find_leader(Ctx *ctx, void *coordinator, RelationId relation, uint32_t slot,
+                        ShardLeader *out);
 /* STATUS_RETRY, or 40001 above READ COMMITTED. */
 Status maps_moved(Ctx *ctx, const RemoteTxn *self);
 
@@ -150,6 +195,7 @@ Status remote_settle_batch(Ctx *ctx, RemoteTxn *self);
 Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVerdict *verdict);
 /* Serves a look-up that txn_expect_row has announced; *found false: read it as usual. */
 Status remote_fetch(Ctx *ctx, RemoteTxn *self, const RemoteRead *request, Str *row, bool *found);
+Status remote_follow(Ctx *ctx, RemoteTxn *self, const RowOp *op, Scope *scope, Str *answer);
 Status remote_flush(Ctx *ctx, RemoteTxn *self, bool discards, bool *is_clean);
 Status remote_check_writes(Ctx *ctx, RemoteTxn *self, Timestamp ts);
 void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks);
@@ -188,6 +234,10 @@ Status remote_prepare(Ctx *ctx, RemoteTxn *self);
 Status remote_complete(Ctx *ctx, RemoteTxn *self, Timestamp commit_ts);
 /* Ends all branches that have not committed. */
 void remote_abort(RemoteTxn *self);
+
+/* remote_decide.c: tells the branches the outcome, 0 for an abort, and forgets them. After a commit
+   an event loop leaves that to the transaction's CommitTail. */
+void remote_decide(RemoteTxn *self, Timestamp commit_ts, Str news);
 
 /* For remote_hold.c: the sets in which it has a branch, and preparing those. */
 typedef struct SetList {

@@ -5,28 +5,27 @@
 // so that equal statements take their locks in the same order; only bulk inserts go to all
 // sets at once.
 #include "cluster/protocol.h"
-#include "shard/coord/remote_txn.h"
+#include "shard/coord/lock_wait.h"
+#include "shard/coord/piece_copies.h"
 #include "shard/delegate/delegate.h"
 
-/* A report to a leader in another region would delay a short wait. */
-#define FAR_REPORT_NS      (200 * SHARD_MS_NS)
-/* A wait is reported at every poll. Beyond a few, that would load the leader in proportion to the
-   whole cluster, so the others start later, as after PostgreSQL's deadlock_timeout. */
-#define PROMPT_REPORTS_MAX 3u
-#define LATE_REPORT_NS     (1000 * SHARD_MS_NS)
-#define BULK_BYTES_MIN     ((size_t)16 << 10)
+#define BULK_BYTES_MIN ((size_t)16 << 10)
 
 void remote_queue(RemoteTxn *self, SetId set, const RowOp *op, WriteMark mark)
 {
     RemoteBranch *branch = remote_branch(self, set);
     bool is_undo = (int)op->kind >= BRANCH_OP_UNDO;
     bool is_certain =
-        branch->certain_bytes == branch->ops.len && (op->kind <= ROW_OP_ERASE || is_undo);
+        branch->certain_bytes == branch->ops.len && (row_op_is_certain(op->kind) || is_undo);
 
+    if ((int)op->kind != BRANCH_OP_UNDO)
+        branch->posted_fetch.len = 0;
     row_op_encode(&branch->ops, op, mark);
     if (is_certain)
         branch->certain_bytes = branch->ops.len;
     branch->last_op = MAX(branch->last_op, mark);
+    if (op->kind <= ROW_OP_DELETE)
+        copies_note_write(self, set, op->relation, mark);
     if (is_undo && branch->first_write >= mark)
         branch->first_write = 0;
     else if (op->kind <= ROW_OP_DELETE && !branch->first_write)
@@ -53,32 +52,6 @@ static void exchange_quietly(RemoteTxn *self)
         error_clear(&ctx);
 }
 
-static void end_wait(RemoteTxn *self, RemoteWait *wait)
-{
-    Ctx ctx;
-
-    deadlock_end_wait(self->coordinator, wait);
-    if (!self->delegated.has_reported_wait)
-        return;
-    ctx_init(&ctx);
-    if (delegated_report_wait(&ctx, self, 0, NULL) != OK)
-        error_clear(&ctx); /* its proxy is gone, and the wait with it */
-}
-
-/* Fails if the wait closes a cycle. */
-static Status note_wait(Ctx *ctx, RemoteTxn *self, RemoteWait *wait, const RowsResult *result,
-                        int64_t since_ns, int64_t asked_ns)
-{
-    if (self->role == REMOTE_LEADER)
-        return deadlock_note_wait(ctx, self->coordinator, wait, result, asked_ns);
-    int64_t delay_ns = self->coordinator->is_far_from_home ? FAR_REPORT_NS : 0;
-    if (self->coordinator->holder->reported_waits_count >= PROMPT_REPORTS_MAX)
-        delay_ns = LATE_REPORT_NS;
-    bool is_early = !self->delegated.has_reported_wait && asked_ns - since_ns < delay_ns;
-    Status st = read_time_before_wait(ctx, self, !is_early);
-    return is_early || st != OK ? st : delegated_report_wait(ctx, self, wait->set, result);
-}
-
 static Status take_result(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *result)
 {
     rows_result_decode(remote_reply(self, set), result);
@@ -97,38 +70,27 @@ static Status send_queue(Ctx *ctx, RemoteTxn *self, SetId set, RowsResult *resul
 {
     Status st = OK;
     RemoteBranch *branch = self->branches[set];
-    TxnProfile profile = txn_profile(self->txn);
-    RemoteWait wait = {.pid = profile.pid, .set = set};
-    int64_t since_ns = 0;
+    LockWait wait = lock_wait_new(ctx, self, set);
 
     for (;;) {
         size_t sent = branch->ops.len;
-        int64_t asked_ns = clock_mono_ns();
-        remote_request(self, set, CALL_ROWS, profile.snapshot->cluster_ts, NULL);
-        TRY(remote_exchange(ctx, self));
+        TRY(lock_wait_exchange(ctx, &wait));
         TRY(take_result(ctx, self, set, result));
         if (result->stop != ROWS_WAIT)
             break;
-        if (result->applied_bytes || !since_ns) { /* for another lock than before */
-            end_wait(self, &wait);
-            since_ns = asked_ns;
-        }
-        if (shard_on_event_loop())
-            TRY(shard_to_pool(ctx));
-        TRY(note_wait(ctx, self, &wait, result, since_ns, asked_ns));
-        TRY(remote_keep_waiting(ctx, self, since_ns));
+        TRY(lock_wait_continue(ctx, &wait, result));
         branch->ops.len = sent - MIN(result->applied_bytes, sent);
         memmove(branch->ops.ptr, branch->ops.ptr + sent - branch->ops.len, branch->ops.len);
     }
     TRY(remote_check_drawn(ctx, self));
 done:
-    if (st != OK && since_ns && branch->call->call.is_open) { /* leaves the lock's queue */
+    if (st != OK && wait.since_ns && branch->call->call.is_open) { /* leaves the lock's queue */
         remote_queue(self, set, &(RowOp){.kind = (RowOpKind)BRANCH_OP_UNDO},
                      txn_take_mark(self->txn));
         remote_request(self, set, CALL_ROWS, 0, NULL);
         exchange_quietly(self);
     }
-    end_wait(self, &wait);
+    lock_wait_end(&wait);
     return st;
 }
 
@@ -136,11 +98,18 @@ done:
 static Status send_in_parallel(Ctx *ctx, RemoteTxn *self)
 {
     Status st = OK;
+    TxnProfile profile = txn_profile(self->txn);
+    bool refuses_at_once =
+        profile.only_tries &&
+        cluster_protocol(*self->coordinator->service->home) >= PROTOCOL_DIRECTORY_FORMAT_6;
     RowsResult result;
 
     for (SetId set = 1; set <= self->last_set; set++) {
-        if (self->branches[set] && self->branches[set]->ops.len)
-            remote_request(self, set, CALL_ROWS, txn_profile(self->txn).snapshot->cluster_ts, NULL);
+        if (!self->branches[set] || !self->branches[set]->ops.len)
+            continue;
+        StrBuf *body = remote_request(self, set, CALL_ROWS, profile.snapshot->cluster_ts, NULL);
+        if (refuses_at_once) /* a try that waited would lose its place in the queue afterwards */
+            bytes_put_u64(body, 0);
     }
     TRY(remote_exchange(ctx, self));
     for (SetId set = 1; set <= self->last_set; set++) {
@@ -219,6 +188,60 @@ done:
     return st;
 }
 
+/* Whether the last call has answered this fetch, for an earlier attempt of the statement. */
+static bool was_posted(const RemoteBranch *branch, const RowOp *op)
+{
+    StrBuf encoded = {0};
+
+    if (!branch->posted_fetch.len)
+        return false;
+    row_op_encode(&encoded, op, 0);
+    bool is_same = str_equal(strbuf_str(&encoded), strbuf_str(&branch->posted_fetch));
+    strbuf_free(&encoded);
+    return is_same;
+}
+
+static bool is_waiting(ByteReader reply)
+{
+    RowsResult result;
+
+    rows_result_decode(&reply, &result);
+    return !reply.bad && result.stop == ROWS_WAIT;
+}
+
+/* The lock of a parked fetch outlasts its attempt, so its row is still the newest in the next. Any
+   other answer than the row is asked for again, on the pool. */
+static Status fetch_row(Ctx *ctx, RemoteTxn *self, SetId set, const RowOp *op, RowsResult *result)
+{
+    Status st = OK;
+    RemoteBranch *branch = remote_branch(self, set);
+    bool has_reply = was_posted(branch, op);
+
+    if (!has_reply && shard_on_event_loop() && !set_call_is_local(branch->call)) {
+        remote_queue(self, set, op, txn_take_mark(self->txn));
+        remote_request(self, set, CALL_ROWS, txn_profile(self->txn).snapshot->cluster_ts, NULL);
+        st = remote_exchange_or_park(ctx, self);
+        if (branch->is_parked || st == OK)
+            row_op_encode(&branch->posted_fetch, op, 0);
+        TRY(st);
+        has_reply = true;
+    }
+    if (has_reply && is_waiting(*remote_reply(self, set))) {
+        if (shard_on_event_loop())
+            return shard_to_pool(ctx);
+        branch->ops.len = branch->certain_bytes = 0; /* their undo would give up its place */
+    }
+    branch->posted_fetch.len = 0;
+    if (has_reply)
+        TRY(take_result(ctx, self, set, result));
+    if (has_reply && result->stop == ROWS_DONE)
+        return remote_check_drawn(ctx, self);
+    remote_queue(self, set, op, txn_take_mark(self->txn));
+    st = send_queue(ctx, self, set, result);
+done:
+    return st;
+}
+
 Status remote_fetch(Ctx *ctx, RemoteTxn *self, const RemoteRead *request, Str *row, bool *found)
 {
     Status st = OK;
@@ -233,8 +256,7 @@ Status remote_fetch(Ctx *ctx, RemoteTxn *self, const RemoteRead *request, Str *r
     TRY(route(ctx, self, &op, &shard));
     routed = op;
     routed.relation = shard->piece;
-    remote_queue(self, shard->set, &routed, txn_take_mark(self->txn));
-    TRY(send_queue(ctx, self, shard->set, &result));
+    TRY(fetch_row(ctx, self, shard->set, &routed, &result));
     *found = result.stop == ROWS_DONE;
     if (!*found)
         goto done;
@@ -259,6 +281,7 @@ static RowOpKind after_fetch(const RemoteTxn *self, const RowOp *op)
     case ROW_OP_UPDATE: return ROW_OP_PUT;
     case ROW_OP_DELETE: return ROW_OP_ERASE;
     case ROW_OP_CLAIM:
+    case ROW_OP_FOLLOW:
     case ROW_OP_LOCK: return 0;
     default: return op->kind;
     }
@@ -280,7 +303,8 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
     *flag = profile.is_batching && op->kind == ROW_OP_REFERENCE;
     routed.kind = *flag ? ROW_OP_REQUIRE : routed.kind;
     bool is_queued =
-        *flag || routed.kind <= (profile.is_batching ? ROW_OP_DELETE : ROW_OP_ERASE) ||
+        *flag || row_op_is_certain(routed.kind) ||
+        (profile.is_batching && routed.kind <= ROW_OP_DELETE) ||
         (profile.only_tries && (op->kind == ROW_OP_CLAIM || op->kind == ROW_OP_LOCK_SKIP));
     if (!is_queued || op->relation != self->batch_relation)
         TRY(remote_settle_batch(ctx, self));
@@ -289,7 +313,7 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
     TRY(route(ctx, self, op, &shard));
     routed.relation = shard->piece;
     remote_queue(self, shard->set, &routed, profile.mark);
-    if (is_queued && routed.kind > ROW_OP_ERASE) {
+    if (is_queued && !row_op_is_certain(routed.kind)) {
         self->batch_only_adds = (self->batch_only_adds || !self->batch_relation) &&
                                 (*flag || routed.kind == ROW_OP_INSERT);
         self->batch_relation = op->relation;
@@ -302,6 +326,30 @@ Status remote_row(Ctx *ctx, RemoteTxn *self, const RowOp *op, bool *flag, TxnVer
 done:
     *verdict = st == STATUS_RETRY || result.stop == ROWS_RETRY ? TXN_RETRY : TXN_GRANTED;
     return remote_leave(self, st == STATUS_RETRY ? OK : st);
+}
+
+Status remote_follow(Ctx *ctx, RemoteTxn *self, const RowOp *op, Scope *scope, Str *answer)
+{
+    Status st = OK;
+    RowsResult result = {0};
+    const Shard *shard = NULL;
+    RowOp routed = *op;
+
+    *answer = STR("");
+    TRY(remote_enter_briefly(ctx, self));
+    if (!after_fetch(self, op))
+        goto done;
+    TRY(remote_settle_batch(ctx, self));
+    if (self->batch_failed)
+        return remote_leave(self, STATUS_RETRY);
+    TRY(route(ctx, self, op, &shard));
+    routed.relation = shard->piece;
+    remote_queue(self, shard->set, &routed, txn_take_mark(self->txn));
+    TRY(send_queue(ctx, self, shard->set, &result));
+    if (result.stop == ROWS_FLAGGED)
+        *answer = str_copy(scope, result.row);
+done:
+    return remote_leave(self, st);
 }
 
 Status remote_check_writes(Ctx *ctx, RemoteTxn *self, Timestamp ts)
@@ -331,23 +379,30 @@ void remote_undo(RemoteTxn *self, WriteMark mark, bool releases_locks)
     RowOp op = {.kind = (RowOpKind)(releases_locks ? BRANCH_OP_ROLLBACK : BRANCH_OP_UNDO)};
 
     self->fetched.relation = 0;
+    if (releases_locks) /* the statement that was to run again may have failed instead */
+        self->delegated.retry_ts = 0;
     if (self->has_changed_maps)
         maps_forget(self);
     if (releases_locks && mark == TXN_BEGINNING.writes) {
+        remote_drop_copies(self);
         remote_abort(self);
         return;
     }
     mutex_lock(&self->mutex);
+    if (releases_locks && !shard_on_event_loop())
+        remote_collect_quietly(self);
+    copies_note_undo(self, mark);
     for (SetId set = 1; set <= self->last_set && !self->has_lost_branch; set++) {
         RemoteBranch *branch = self->branches[set];
         if (!branch || branch->last_op < mark)
             continue;
-        if (!branch->ops.len && !branch->call->call.is_open) { /* they never reached the set */
+        if (!branch->ops.len && !branch->call->call.is_open &&
+            !branch->is_parked) { /* they never reached the set */
             branch->first_write = 0;
             continue;
         }
         remote_queue(self, set, &op, mark);
-        if (releases_locks && !self->batch_relation &&
+        if (releases_locks && !self->batch_relation && !branch->is_parked &&
             (!shard_on_event_loop() || set_call_is_local(branch->call)))
             remote_request(self, set, CALL_ROWS, 0, NULL);
     }

@@ -48,7 +48,7 @@ bool set_call_is_local(const SetCall *self)
     if (self->call.is_open)
         return self->call.channel == NULL;
     return !(self->flags & HEADER_ANY_REPLICA) &&
-           self->coordinator->leaders[self->set] == shard_home_view(self->call.service).self;
+           self->coordinator->leaders[self->set] == shard_own_id(self->call.service);
 }
 
 void set_call_send(SetCall *self)
@@ -61,7 +61,7 @@ void set_call_send(SetCall *self)
     if (self->was_open)
         call_send(&self->call, self->call.node);
     else if (shard_on_event_loop()) /* even if the leader has changed just now */
-        call_send(&self->call, shard_home_view(self->call.service).self);
+        call_send(&self->call, shard_own_id(self->call.service));
     else
         call_send(&self->call, nearest ? nearest : self->coordinator->leaders[self->set]);
 }

@@ -10,6 +10,8 @@
 #define DBASPOT_SHARD_DELEGATE_DELEGATE_H
 
 #include "shard/coord/remote_txn.h"
+#include "shard/delegate/clock.h"
+#include "shard/delegate/clock_bound.h"
 #include "txn/delegated.h"
 
 /* A grant is valid for this long after it was requested. */
@@ -34,7 +36,9 @@ typedef struct Proxy {
     uint64_t number;
     size_t locks_bytes; /* of the claim that it has taken over */
     LockOwner owner;
-    uint32_t users; /* calls under way */
+    StrBuf wanted;         /* the lock that it has asked for last */
+    _Atomic bool is_woken; /* the call that waits for that should answer */
+    uint32_t users;        /* calls under way */
     int64_t confirmed_ns, reported_ns;
     RemoteWait wait;
     OpenCommit commit; /* name zero: none */
@@ -68,7 +72,7 @@ typedef struct Lease {
     _Atomic int64_t asked_ns;
     uint64_t id;       /* unique in the term, and at or above its epoch; 0: it is not offered */
     Timestamp from_ts; /* the definitions are unchanged from this commit on */
-    uint32_t grantees; /* a bit for each of Grantor.grantees that has had it */
+    uint64_t grantees; /* a bit for each of Grantor.grantees that has had it */
     StrBuf loans;      /* see loans.c */
     int64_t lends_from_ns;
     /* Only the grantor's thread changes the rest. */
@@ -82,19 +86,21 @@ typedef struct Lease {
 typedef struct Recall {
     uint64_t id;       /* of the lease, or the epoch */
     Oid database;      /* 0: the epoch */
-    uint32_t grantees; /* as in Lease */
+    uint64_t grantees; /* as in Lease */
 } Recall;
 
 /* The leader's side. */
 typedef struct Grantor {
     Coordinator *coordinator;
     Thread thread;
-    _Atomic Timestamp clock_offset, issued_ts, limit_ts;
+    LeaderClock clock;
+    _Atomic Timestamp limit_ts;
     _Atomic uint32_t obligations;   /* proxies, and one for an epoch */
     _Atomic uint32_t lending_count; /* leases with loans */
 
-    Mutex signal_mutex; /* taken last, also by the lock table */
-    Condition signal;
+    Mutex signal_mutex;            /* taken last, also by the lock table */
+    Condition signal, lock_signal; /* for the thread; for the calls that wait for locks */
+    _Atomic uint64_t wakes_count;  /* of the second */
     bool has_work;
     _Atomic bool is_recalled, is_wanted;
     int64_t began_ns, ticked_ns; /* the thread's */
@@ -133,8 +139,7 @@ typedef struct HeldLease {
 typedef struct Holder {
     Coordinator *coordinator;
     Thread thread;
-    _Atomic Timestamp floor_ts;            /* at or above all that its sessions have seen */
-    _Atomic uint32_t reported_waits_count; /* lock waits that the leader is being told of */
+    _Atomic Timestamp floor_ts; /* at or above all that its sessions have seen */
 
     Mutex mutex; /* guards the rest, and the claims of its transactions */
     Condition changed, committed, drawn, renewed;
@@ -145,6 +150,9 @@ typedef struct Holder {
     Timestamp epoch, recalled_epoch;
     int64_t until_ns, until_wall_us; /* by the boot clock, and by the wall clock */
     Timestamp clock_offset, limit_ts;
+    ClockBound bound;
+    uint32_t exact_count;   /* timestamps that wanted the bound since the last renewal */
+    int64_t bound_until_ns; /* renewals ask for one until then */
     Scope *scope;
     U64Map *leases; /* by database */
     HeldLease *newest_lease;
@@ -155,14 +163,6 @@ typedef struct Holder {
 
 extern const DelegationOps delegation_ops;
 
-/* clock.c. The leader's clock, raised to `ts` first; every timestamp that leaves it goes through
-   here (SHARD-8). */
-Timestamp delegation_clock(Coordinator *self, Timestamp ts);
-void delegation_start_clock(Coordinator *self, Timestamp ts);
-void delegation_publish_clock(void *coordinator);
-/* A follower's elapsed time, which runs slower than the leader's can. */
-Timestamp delegation_slow_time(void);
-
 /* grantor.c */
 Grantor *grantor_new(Coordinator *coordinator);
 /* `inherits`: an earlier leader may have granted delegations. */
@@ -170,6 +170,8 @@ Status grantor_start(Ctx *ctx, Grantor *self, bool inherits);
 void grantor_stop(Grantor *self);
 LockTable *grantor_locks(const Grantor *self);
 void grantor_wake(Grantor *self);
+/* Nothing more is granted in it. */
+void grantor_end_epoch_soon(Grantor *self);
 /* Afterwards its locks may be released. False: this node no longer leads. */
 bool grantor_recall(Ctx *ctx, Grantor *self, Recall recall);
 
@@ -200,7 +202,8 @@ Proxy *proxies_ensure_locked(Grantor *self, const Claim *claim);
 void proxies_confirm_locked(Grantor *self, NodeId node, uint64_t newest, Str open);
 /* Drops those of nodes that are down, or silent since then. */
 void proxies_expire_locked(Grantor *self, int64_t since_ns);
-
+/* The calls that wait for locks check whether they can answer. */
+void proxies_wake(void *grantor);
 /* Answers CALL_CLOCK. */
 Status proxies_put_clock(Ctx *ctx, Served *call);
 
@@ -211,10 +214,6 @@ SnapshotHold snapshot_hold_decode(ByteReader *reader);
 void holds_confirm_locked(Grantor *self, NodeId node, SnapshotHold hold);
 /* As proxies_expire_locked. */
 void holds_expire_locked(Grantor *self, int64_t since_ns);
-
-/* errand.c. The second gives the leader's clock, or 0 without an answer to that hold. */
-void errand_leave(NodeId leader, NodeId self, SnapshotHold hold);
-Timestamp errand_clock(uint64_t hold_number, uint64_t term);
 
 /* holder.c */
 Holder *holder_new(Coordinator *coordinator);
@@ -258,13 +257,15 @@ HeldLease *delegated_lease_locked(RemoteTxn *self);
 Status delegated_await_renewal(Ctx *ctx, RemoteTxn *self);
 /* It has a lease, and its pinned definitions are those of that lease. */
 bool delegated_is_current(RemoteTxn *self);
+/* The locks that it needs, in the order that its savepoints count. Its claim may have more. */
+void delegated_list_locks(RemoteTxn *self, StrBuf *out);
 /* A call to the leader that begins with the claim. The second function raises 40001 without a
  * reply. */
 StrBuf *delegated_request(RemoteTxn *self, CallKind kind);
 Status delegated_call(Ctx *ctx, RemoteTxn *self, CallResult *result);
 /* Without a lease: the leader's clock. This node then has the home group's commits up to there. */
 Status delegated_catch_up(Ctx *ctx, RemoteTxn *self, Timestamp *clock_ts);
-/* `result` NULL: the wait has ended. E_DEADLOCK if it is the victim. */
+/* During an upgrade from 0.2.0. `result` NULL: the wait has ended. E_DEADLOCK for a victim. */
 Status delegated_report_wait(Ctx *ctx, RemoteTxn *self, SetId set, const RowsResult *result);
 /* Around a one-phase commit; false: it must go through the leader. */
 bool delegated_begin_commit(RemoteTxn *self, CommitWindow *out);

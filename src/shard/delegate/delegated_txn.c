@@ -2,6 +2,7 @@
 //
 // A follower's transaction towards the leader. While its lease lasts, a lock is only added to its
 // claim. Afterwards its proxy takes each lock, and each statement asks for a snapshot.
+#include "cluster/protocol.h"
 #include "shard/delegate/delegate.h"
 
 HeldLease *delegated_lease_locked(RemoteTxn *self)
@@ -103,27 +104,97 @@ done:
     return st;
 }
 
+typedef struct LeaderWait {
+    RemoteTxn *txn;
+    const _Atomic bool *cancel; /* may be NULL */
+} LeaderWait;
+
+/* If this overtakes the request, that answers at once. */
+static void wake_if_cancelled(void *arg)
+{
+    const LeaderWait *wait = arg;
+    const Delegated *delegated = &wait->txn->delegated;
+
+    if (!wait->cancel || !atomic_load(wait->cancel))
+        return;
+    Call wake = coordinator_call(wait->txn->coordinator, LOCK_WAIT_NS_MAX);
+    Ctx ctx = {0};
+
+    bytes_put_u32(call_begin(&wake, CALL_WAKE_LOCK), delegated->claim.node);
+    bytes_put_u64(&wake.request, delegated->claim.number);
+    call_send(&wake, delegated->call.node);
+    (void)call_receive(&ctx, &wake); /* at worst the wait lasts until it is due */
+    call_close(&wake);
+    ctx_free(&ctx);
+}
+
+/* For the request that goes on with a wait; 0: the leader may not know CALL_AWAIT_LOCK. */
+static int64_t allowed_wait_ns(const RemoteTxn *self, int64_t since_ns)
+{
+    int64_t timeout_ns = txn_profile(self->txn).lock_timeout_ms * SHARD_MS_NS;
+    int64_t left_ns = timeout_ns ? since_ns + timeout_ns - clock_mono_ns() : LOCK_WAIT_NS_MAX;
+
+    if (cluster_protocol(*self->coordinator->service->home) < PROTOCOL_DIRECTORY_FORMAT_6)
+        return 0;
+    return MIN(MAX(left_ns, 1), LOCK_WAIT_NS_MAX);
+}
+
+/* The reply is empty if the lock was not granted within `wait_ns`, or for 0 within a short time. */
+static Status request_lock(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode,
+                           int64_t wait_ns)
+{
+    Holder *holder = self->coordinator->holder;
+    Call *call = &self->delegated.call;
+    StrBuf *request = delegated_request(self, wait_ns ? CALL_AWAIT_LOCK : CALL_LOCK);
+    LeaderWait wait = {self, ctx->cancel};
+
+    if (wait_ns) {
+        bytes_put_u64(request, (uint64_t)wait_ns);
+        call->on_silence = wake_if_cancelled;
+        call->on_silence_arg = &wait;
+    }
+    if (tag)
+        lock_item_encode(request, tag, mode);
+    Status st = delegated_call(ctx, self, NULL);
+    call->on_silence = NULL;
+    call->on_silence_arg = NULL;
+    if (st != OK)
+        return st;
+    mutex_lock(&holder->mutex);
+    self->delegated.claim.lease = 0;
+    mutex_unlock(&holder->mutex);
+    return OK;
+}
+
+/* The transaction can go on after ROLLBACK TO, and its proxy must not wait meanwhile. */
+static void leave_queue(RemoteTxn *self)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (request_lock(&ctx, self, NULL, 0, 0) != OK)
+        error_clear(&ctx); /* its proxy is gone, and the wait with it */
+    ctx_free(&ctx);
+}
+
 /* `tag` may be NULL. Afterwards this node has all commits of the home group up to *clock_ts. */
 static Status lock_at_leader(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode,
                              Timestamp *clock_ts)
 {
     Status st = OK;
-    Holder *holder = self->coordinator->holder;
     ByteReader *reply = &self->delegated.call.reply;
+    int64_t since_ns = clock_mono_ns();
 
     if (shard_on_event_loop())
         return shard_to_pool(ctx);
-    for (int64_t since_ns = clock_mono_ns();;) {
-        StrBuf *request = delegated_request(self, CALL_LOCK);
-        if (tag)
-            lock_item_encode(request, tag, mode);
-        TRY(delegated_call(ctx, self, NULL));
-        mutex_lock(&holder->mutex);
-        self->delegated.claim.lease = 0;
-        mutex_unlock(&holder->mutex);
-        if (reply->rest.len)
-            break;
-        TRY(remote_keep_waiting(ctx, self, since_ns));
+    TRY(request_lock(ctx, self, tag, mode, 0));
+    while (reply->rest.len == 0) {
+        st = remote_keep_waiting(ctx, self, since_ns);
+        if (st != OK) {
+            leave_queue(self);
+            return st;
+        }
+        TRY(request_lock(ctx, self, tag, mode, allowed_wait_ns(self, since_ns)));
     }
     *clock_ts = bytes_take_u64(reply);
     Timestamp installed_ts = bytes_take_u64(reply);
@@ -136,6 +207,16 @@ done:
 Status delegated_catch_up(Ctx *ctx, RemoteTxn *self, Timestamp *clock_ts)
 {
     return lock_at_leader(ctx, self, NULL, 0, clock_ts);
+}
+
+/* A lock that the leader grants ends the transaction's lease, after which these statements must
+   move there. They do so before they wait: a first statement starts over when it moves, and its new
+   snapshot would show what was committed during the wait. */
+static bool moves_before_lock(const RemoteTxn *self, const LockTag *tag)
+{
+    return tag->kind == LOCK_TABLE && !self->delegated.statement.is_final &&
+           (txn_isolation(self->txn) != ISOLATION_READ_COMMITTED ||
+            txn_runs_delegated_routines(self->txn));
 }
 
 /* Also called inside other operations, so it does not enter; only the session's thread locks. */
@@ -152,7 +233,10 @@ static Status lock(Ctx *ctx, RemoteTxn *self, const LockTag *tag, uint8_t mode)
     const HeldLease *lease = delegated_lease_locked(self);
     if (!lease || !held_lease_covers(lease, tag, mode)) {
         mutex_unlock(&holder->mutex);
+        if (moves_before_lock(self, tag))
+            return txn_move(ctx, self->txn, 0);
         st = lock_at_leader(ctx, self, tag, mode, &clock_ts);
+        self->delegated.has_left_wait |= st != OK;
         remote_unblock(self);
         mutex_lock(&holder->mutex);
     }
@@ -168,6 +252,63 @@ static void release_locks(RemoteTxn *self)
     holder_remove(self->coordinator->holder, self);
     strbuf_clear(&self->delegated.locks);
     holder_add(self->coordinator->holder, self);
+}
+
+void delegated_list_locks(RemoteTxn *self, StrBuf *out)
+{
+    const LockOwner *owner = txn_lock_owner(self->txn);
+    uint8_t mode;
+    LockTag tag;
+
+    for (uint32_t i = 0; i < owner->held_count; i++) {
+        lock_held_at(owner, i, &tag, &mode);
+        lock_item_encode(out, &tag, mode);
+    }
+}
+
+static bool unlock_at_leader(RemoteTxn *self, Str kept)
+{
+    Ctx ctx;
+
+    if (shard_on_event_loop() ||
+        cluster_protocol(*self->coordinator->service->home) < PROTOCOL_DIRECTORY_FORMAT_6)
+        return false;
+    ctx_init(&ctx);
+    bytes_put_str(delegated_request(self, CALL_UNLOCK), kept);
+    bool is_done = delegated_call(&ctx, self, NULL) == OK;
+    remote_unblock(self);
+    ctx_free(&ctx);
+    return is_done;
+}
+
+/* The claim shrinks only after its proxy has, since a recall hands over nothing that the proxy
+   seems to have already. If the leader cannot be told, the locks stay until the transaction ends.
+ */
+static void shrink_claim(RemoteTxn *self, bool has_released)
+{
+    Holder *holder = self->coordinator->holder;
+    Delegated *delegated = &self->delegated;
+    StrBuf kept = {0};
+
+    if (!has_released && !delegated->has_left_wait)
+        return;
+    delegated_list_locks(self, &kept);
+    mutex_lock(&holder->mutex);
+    bool may_shrink = !delegated->has_proxy;
+    if (!may_shrink) {
+        mutex_unlock(&holder->mutex);
+        may_shrink = unlock_at_leader(self, strbuf_str(&kept));
+        mutex_lock(&holder->mutex);
+    }
+    if (may_shrink) {
+        strbuf_clear(&delegated->locks);
+        strbuf_append_str(&delegated->locks, strbuf_str(&kept));
+        delegated->claim.locks = strbuf_str(&delegated->locks);
+        delegated->vouched_bytes = SIZE_MAX;
+        delegated->has_left_wait = false;
+    }
+    mutex_unlock(&holder->mutex);
+    strbuf_free(&kept);
 }
 
 /* Without a lease, only a plain READ COMMITTED statement can have the leader vouch for its pin.
@@ -200,10 +341,6 @@ Status delegated_report_wait(Ctx *ctx, RemoteTxn *self, SetId set, const RowsRes
     if (!result && !self->delegated.has_reported_wait)
         return OK;
     StrBuf *request = delegated_request(self, CALL_WAIT);
-    if (!result)
-        self->coordinator->holder->reported_waits_count--;
-    else if (!self->delegated.has_reported_wait)
-        self->coordinator->holder->reported_waits_count++;
     self->delegated.has_reported_wait = result != NULL;
     if (result) {
         bytes_put_u32(request, set);
@@ -264,6 +401,7 @@ const DelegationOps delegation_ops = {
     .covers = holder_covers,
     .lock = lock,
     .release_locks = release_locks,
+    .shrink_claim = shrink_claim,
     .validate_pin = validate_pin,
     .begin_statement = delegated_begin_statement,
     .next_snapshot = delegated_next_snapshot,

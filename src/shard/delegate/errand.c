@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An event loop cannot wait for the leader's clock, but its server can fetch it between two
-// attempts of a statement. The request and the answer pass through the loop's thread-local state.
-#include "shard/delegate/delegate.h"
+// attempts of a statement, let some time pass there, or await the replies to its calls. The request
+// and the answer pass through the loop's thread-local state.
+#include "shard/delegate/exact_time.h"
 
 static _Thread_local struct {
     NodeId node;
     char request[sizeof(NodeId) + sizeof(SnapshotHold)];
     Str answer;
+    int64_t pause_ns;
+    const void *parked;
+    int64_t parked_until_ns;
 } errand;
 
 void errand_leave(NodeId leader, NodeId self, SnapshotHold hold)
@@ -27,6 +31,33 @@ Str shard_take_errand(NodeId *node)
     *node = errand.node;
     errand.node = 0;
     return str_make(errand.request, *node ? sizeof errand.request : 0);
+}
+
+void errand_pause(int64_t ns)
+{
+    errand.pause_ns = ns;
+}
+
+int64_t shard_take_pause(void)
+{
+    int64_t ns = errand.pause_ns;
+
+    errand.pause_ns = 0;
+    return ns;
+}
+
+void errand_park(const void *wake_arg, int64_t until_ns)
+{
+    errand.parked = wake_arg;
+    errand.parked_until_ns = until_ns;
+}
+
+int64_t shard_take_parked(const void *wake_arg)
+{
+    bool is_own = errand.parked == wake_arg;
+
+    errand.parked = NULL;
+    return is_own ? errand.parked_until_ns : 0;
 }
 
 void shard_serve_errand(ShardService *service, Str request, StrBuf *answer)

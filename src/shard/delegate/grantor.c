@@ -5,11 +5,14 @@
 #include "shard/delegate/delegate.h"
 
 #define RECALL_NS     (2000 * SHARD_MS_NS)
+/* Each tick is synced on all nodes, and then in all sets. With a round of the thread and a renewal
+   in between, a follower's ceiling stays half a second ahead. */
+#define TICK_NS       (300 * SHARD_MS_NS)
 /* During an epoch the clock cannot wait for the wall time, so none goes on while it is so far
  * ahead. */
 #define CLOCK_LEAD_TS ((Timestamp)20000 << TIMESTAMP_COUNTER_BITS)
 
-static_assert(MEMBERS_MAX <= 32, "a bit for each grantee");
+static_assert(MEMBERS_MAX <= 64, "a bit for each grantee");
 
 LockTable *grantor_locks(const Grantor *self)
 {
@@ -24,12 +27,15 @@ void grantor_wake(Grantor *self)
     mutex_unlock(&self->signal_mutex);
 }
 
-static void on_conflict(void *arg)
+void grantor_end_epoch_soon(Grantor *self)
 {
-    Grantor *self = arg;
-
     self->is_recalled = true;
     grantor_wake(self);
+}
+
+static void on_conflict(void *grantor)
+{
+    grantor_end_epoch_soon(grantor);
 }
 
 static bool clock_is_ahead(Grantor *self)
@@ -61,14 +67,14 @@ static void tick(Ctx *ctx, Grantor *self)
 
     self->ticked_ns = clock_mono_ns();
     if (coordinator_tick(ctx, coordinator, 0) != OK) {
-        on_conflict(self);
+        grantor_end_epoch_soon(self);
         return;
     }
     Timestamp ts = storage_durable_ts(coordinator->node->storage);
     if (self->epoch) {
         delegation_clock(coordinator, ts);
     } else {
-        delegation_start_clock(coordinator, ts);
+        delegation_start_clock(coordinator);
         mutex_lock(&self->mutex);
         self->epoch = ts;
         mutex_unlock(&self->mutex);
@@ -85,7 +91,17 @@ static Grantee *find_grantee_locked(Grantor *self, NodeId node)
     return self->grantees_count < MEMBERS_MAX ? &self->grantees[self->grantees_count++] : NULL;
 }
 
-Status grantor_serve_renew(Ctx *ctx, Served *call)
+/* SHARD-30. No other leader is elected during the lease. A planned transfer gives that up early,
+   but only after the epoch's recall, or after far longer than a lease. */
+static int64_t bound_length_ns(const Coordinator *coordinator)
+{
+    int64_t left_ns = cluster_lease_left_ns(*coordinator->service->home);
+    ClusterView view = shard_home_view(coordinator->service);
+
+    return view.role == CLUSTER_LEADING && view.term == coordinator->term ? left_ns : 0;
+}
+
+static Status renew(Ctx *ctx, Served *call, bool wants_bound)
 {
     Coordinator *coordinator = call->coordinator;
     Grantor *self = coordinator->grantor;
@@ -109,7 +125,10 @@ Status grantor_serve_renew(Ctx *ctx, Served *call)
         bytes_put_u64(call->reply, coordinator->term);
         bytes_put_u64(call->reply, self->epoch);
         bytes_put_u64(call->reply, grantee->limit_ts);
-        bytes_put_u64(call->reply, delegation_clock(coordinator, 0));
+        int64_t lasts_ns = wants_bound ? bound_length_ns(coordinator) : 0;
+        bytes_put_u64(call->reply, delegation_report_clock(coordinator, &lasts_ns));
+        if (wants_bound)
+            bytes_put_u64(call->reply, (uint64_t)lasts_ns);
     }
     bool is_content = leases_grant_locked(self, grantee, asked, call->reply) && grantee;
     mutex_unlock(&self->mutex);
@@ -118,6 +137,16 @@ Status grantor_serve_renew(Ctx *ctx, Served *call)
         grantor_wake(self);
     }
     return OK;
+}
+
+Status grantor_serve_renew(Ctx *ctx, Served *call)
+{
+    return renew(ctx, call, false);
+}
+
+Status grantor_serve_renew_bound(Ctx *ctx, Served *call)
+{
+    return renew(ctx, call, true);
 }
 
 // --- recalling ----------------------------------------------------------------------------------
@@ -182,9 +211,9 @@ static void end_epoch(Ctx *ctx, Grantor *self)
     self->is_recalled = true; /* the grantees no longer change */
     mutex_unlock(&self->mutex);
     Timestamp epoch = self->epoch ? self->epoch : storage_durable_ts(node->storage);
-    if (!grantor_recall(ctx, self, (Recall){.id = epoch, .grantees = UINT32_MAX}))
+    if (!grantor_recall(ctx, self, (Recall){.id = epoch, .grantees = UINT64_MAX}))
         return;
-    txn_manager_set_delegating(node->txns, false);
+    delegation_stop_clock(self->coordinator);
     mutex_lock(&self->mutex);
     self->epoch = self->grantees_count = 0;
     leases_release_all_locked(self);
@@ -225,7 +254,7 @@ static void advance(Ctx *ctx, Grantor *self)
         return;
     }
     leases_end_due(ctx, self);
-    if (leases_lock_wanted(self) || !self->epoch || clock_mono_ns() - self->ticked_ns >= RENEWAL_NS)
+    if (leases_lock_wanted(self) || !self->epoch || clock_mono_ns() - self->ticked_ns >= TICK_NS)
         tick(ctx, self);
 }
 
@@ -256,8 +285,10 @@ static void grantor_free(void *arg)
     ASSERT(!self->proxies && !self->newest_lease);
     lock_owner_free(&self->owner);
     scope_close(self->scope);
+    condition_free(&self->lock_signal);
     condition_free(&self->signal);
     mutex_free(&self->signal_mutex);
+    mutex_free(&self->clock.mutex);
     mutex_free(&self->mutex);
 }
 
@@ -270,7 +301,9 @@ Grantor *grantor_new(Coordinator *coordinator)
     self->leases = u64map_new(self->scope);
     mutex_init(&self->mutex);
     mutex_init(&self->signal_mutex);
+    mutex_init(&self->clock.mutex);
     condition_init(&self->signal);
+    condition_init(&self->lock_signal);
     lock_owner_init(&self->owner, 0, on_conflict, self);
     self->owner.is_recallable = true;
     scope_defer(coordinator->node->scope, grantor_free, self);
@@ -295,8 +328,9 @@ Status grantor_start(Ctx *ctx, Grantor *self, bool inherits)
 
 void grantor_stop(Grantor *self)
 {
-    on_conflict(self);
+    grantor_end_epoch_soon(self);
     thread_join(&self->thread);
+    storage_set_commit_clock(self->coordinator->node->storage, NULL, self->coordinator);
     mutex_lock(&self->mutex);
     self->epoch = 0;
     proxies_expire_locked(self, INT64_MAX);

@@ -2,12 +2,21 @@
 //
 // A follower's delegation, and the thread that renews it while sessions use it. Each renewal also
 // tells the leader which transactions are still open.
-#include "shard/delegate/delegate.h"
+#include "shard/delegate/exact_time.h"
 
 #define RETRY_NS      (20 * SHARD_MS_NS)
 #define IDLE_NS       (60000 * SHARD_MS_NS)
 #define SUSPENSION_NS (5000 * SHARD_MS_NS)
 #define EAGER_NS      (500 * SHARD_MS_NS)
+/* Renewals ask for a clock bound for this long after its last use. */
+#define BOUND_IDLE_NS (2000 * SHARD_MS_NS)
+/* A bound widens with its age. After this many uses, it is renewed as soon as after RETRY_NS. */
+#define BOUND_USES    32u
+
+static Moment moment_now(void)
+{
+    return (Moment){clock_boot_ns(), clock_wall_us()};
+}
 
 Timestamp holder_now_locked(const Holder *self)
 {
@@ -46,24 +55,26 @@ bool holder_has_lapsed_locked(const Holder *self)
 // --- renewing -----------------------------------------------------------------------------------
 
 /* Returns whether it has all that it wants. */
-static bool take_grant_locked(Holder *self, ByteReader *reply, int64_t sent_ns,
-                              int64_t sent_wall_us)
+static bool take_grant_locked(Holder *self, ByteReader *reply, Moment sent, bool has_bound)
 {
     uint64_t term = bytes_take_u64(reply);
     Timestamp epoch = bytes_take_u64(reply), limit_ts = bytes_take_u64(reply);
     Timestamp clock_ts = bytes_take_u64(reply), elapsed = delegation_slow_time();
+    int64_t lasts_ns = has_bound ? (int64_t)bytes_take_u64(reply) : 0;
 
     if (reply->bad || epoch <= self->recalled_epoch || epoch < self->epoch || clock_ts < elapsed)
         return false;
     if (epoch != self->epoch) {
         self->clock_offset = 0;
         self->has_doubts = false;
+        clock_bound_drop(&self->bound);
     }
+    clock_bound_renew(&self->bound, (ClockReport){sent, clock_ts, lasts_ns}, moment_now());
     self->term = term;
     self->epoch = epoch;
     self->limit_ts = limit_ts;
-    self->until_ns = sent_ns + DELEGATION_NS;
-    self->until_wall_us = sent_wall_us + DELEGATION_NS / 1000;
+    self->until_ns = sent.boot_ns + DELEGATION_NS;
+    self->until_wall_us = sent.wall_us + DELEGATION_NS / 1000;
     self->clock_offset = MAX(self->clock_offset, clock_ts - elapsed);
     condition_broadcast(&self->renewed);
     return held_leases_renew(self, reply);
@@ -85,27 +96,49 @@ static void review_leases_locked(Holder *self, int64_t now_ns)
     held_leases_forget(self, now_ns - IDLE_NS);
 }
 
+static bool may_ask_for_bound(const Holder *self)
+{
+    return cluster_protocol(*self->coordinator->service->home) >= PROTOCOL_DIRECTORY_FORMAT_6;
+}
+
+/* A bound counts only while every renewal holds the leader's history. */
+static bool review_bound_locked(Holder *self)
+{
+    int64_t now_ns = clock_mono_ns();
+
+    if (self->exact_count)
+        self->bound_until_ns = now_ns + BOUND_IDLE_NS;
+    self->exact_count = 0;
+    bool is_wanted = now_ns < self->bound_until_ns;
+    if (is_wanted)
+        self->holds_count++; /* so that no renewal which it overtakes replaces its hold */
+    else
+        clock_bound_drop(&self->bound);
+    return is_wanted;
+}
+
 static bool renew_locked(Holder *self, Call *call)
 {
     ClusterView view = shard_home_view(self->coordinator->service);
-    StrBuf *request = call_begin(call, CALL_RENEW);
-    int64_t sent_ns = clock_boot_ns(), sent_wall_us = clock_wall_us();
+    bool wants_bound = review_bound_locked(self);
+    StrBuf *request = call_begin(call, wants_bound ? CALL_RENEW_BOUND : CALL_RENEW);
     Ctx ctx;
 
     bytes_put_u32(request, view.self);
     bytes_put_u64(request, self->coordinator->table_version);
     bool asks_history = held_leases_ask(self, request);
-    snapshot_hold_encode(request, hold_locked(self, asks_history));
+    snapshot_hold_encode(request, hold_locked(self, asks_history || wants_bound));
     bytes_put_u64(request, self->numbers_count);
     for (const RemoteTxn *txn = self->txns; txn; txn = txn->delegated.next)
         bytes_put_u64(request, txn->delegated.claim.number);
     mutex_unlock(&self->mutex);
     ctx_init(&ctx);
     call->deadline_ns = clock_mono_ns() + DELEGATION_NS;
+    Moment sent = moment_now();
     call_send(call, view.leader);
     bool is_granted = call_receive(&ctx, call) == CALL_OK;
     mutex_lock(&self->mutex);
-    is_granted = is_granted && take_grant_locked(self, &call->reply, sent_ns, sent_wall_us);
+    is_granted = is_granted && take_grant_locked(self, &call->reply, sent, wants_bound);
     ctx_free(&ctx);
     return is_granted;
 }
@@ -130,8 +163,10 @@ static void holder_main(void *arg)
     Call call = coordinator_call(self->coordinator, DELEGATION_NS);
 
     mutex_lock(&self->mutex);
-    for (int64_t due_ns = 0; end_released_locked(self), self->is_running;) {
+    for (int64_t due_ns = 0, renewed_ns = 0; end_released_locked(self), self->is_running;) {
         int64_t now_ns = clock_mono_ns();
+        if (self->exact_count >= BOUND_USES)
+            due_ns = renewed_ns + RETRY_NS;
         if (self->coordinator->is_leading || (!self->txns && now_ns - self->used_ns > IDLE_NS)) {
             condition_wait(&self->changed, &self->mutex);
         } else if (now_ns < due_ns && !self->has_news) {
@@ -139,6 +174,7 @@ static void holder_main(void *arg)
         } else {
             review_leases_locked(self, now_ns);
             self->has_news = false;
+            renewed_ns = now_ns;
             due_ns = now_ns + (renew_locked(self, &call) ? RENEWAL_NS : RETRY_NS);
         }
     }
@@ -319,6 +355,42 @@ SetId holder_hold_for_set(Holder *self, RemoteTxn *txn, Timestamp *ts)
         txn->delegated.held_ts = *ts = MAX(*ts, holder_now_locked(self));
     mutex_unlock(&self->mutex);
     return set;
+}
+
+Timestamp holder_take_bound(Holder *self, RemoteTxn *txn)
+{
+    if (!may_ask_for_bound(self))
+        return 0;
+    mutex_lock(&self->mutex);
+    if (++self->exact_count == BOUND_USES)
+        condition_signal(&self->changed);
+    Timestamp ts = holder_is_valid_locked(self) ? clock_bound_at(&self->bound, moment_now()) : 0;
+    if (ts)
+        txn->delegated.held_ts = holder_now_locked(self);
+    mutex_unlock(&self->mutex);
+    return ts;
+}
+
+int64_t holder_time_until(Holder *self, Timestamp bound_ts, Timestamp *ts)
+{
+    int64_t wait_ns = -1;
+
+    mutex_lock(&self->mutex);
+    Timestamp lower_ts = self->clock_offset + delegation_slow_time();
+    Timestamp now_ts = holder_now_locked(self);
+    bool is_valid = holder_is_valid_locked(self);
+    if (is_valid && now_ts >= bound_ts) {
+        *ts = MAX(*ts, now_ts);
+        wait_ns = 0;
+    } else if (is_valid && bound_ts <= self->limit_ts) {
+        Timestamp span = bound_ts - lower_ts;
+
+        wait_ns = timestamp_span_ns(span + span / (DRIFT_PARTS - 1));
+        if (!clock_bound_is_worth(&self->bound, wait_ns))
+            wait_ns = -1;
+    }
+    mutex_unlock(&self->mutex);
+    return wait_ns;
 }
 
 Timestamp holder_horizon(Holder *self)

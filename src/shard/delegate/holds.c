@@ -3,8 +3,8 @@
 // A REPEATABLE READ transaction of a follower can move to the leader and read unsharded tables
 // there at its snapshot. So the leader keeps its history from the request for that snapshot on,
 // until a renewal that knows of the request no longer asks for it. A snapshot that comes from a
-// set has no such request. While a follower takes those, each renewal asks for the history from its
-// own time on.
+// set or from a clock bound has no such request. While a follower takes those, each renewal asks
+// for the history from its own time on.
 #include "shard/delegate/delegate.h"
 
 void snapshot_hold_encode(StrBuf *out, SnapshotHold hold)
@@ -67,6 +67,7 @@ Status holds_serve_clock(Ctx *ctx, Served *call)
     NodeId node = bytes_take_u32(&call->body);
     SnapshotHold hold = snapshot_hold_decode(&call->body);
 
+    call->service->leader_calls_count++;
     if (!call->body.bad) {
         mutex_lock(&self->mutex);
         put_locked(self, node, hold, false);

@@ -247,7 +247,7 @@ bool leases_grant_locked(Grantor *self, const Grantee *grantee, Str asked, StrBu
         if (!grantee)
             continue;
         if (id)
-            lease->grantees |= UINT32_C(1) << (grantee - self->grantees);
+            lease->grantees |= UINT64_C(1) << (grantee - self->grantees);
         bytes_put_u32(reply, database);
         bytes_put_u64(reply, id);
         bytes_put_u64(reply, lease->from_ts);

@@ -2,10 +2,9 @@
 //
 // What the leader does for a follower's transaction: it holds its locks without a lease, looks for
 // its deadlocks, and logs its two-phase commit. Every call carries the whole claim, so the order in
-// which calls and recalls arrive does not matter.
+// which calls and recalls arrive does not matter. A call that waits for a lock answers at the
+// grant, or when the follower must check its timeout. A cancel wakes it at once.
 #include "shard/delegate/delegate.h"
-
-#define LOCK_POLLS 20u
 
 static Proxy *find_locked(const Grantor *self, const Claim *claim)
 {
@@ -51,12 +50,19 @@ static void drop_locked(Grantor *self, Proxy *proxy)
     lock_cancel(grantor_locks(self), &proxy->owner);
     lock_release(grantor_locks(self), &proxy->owner, 0);
     lock_owner_free(&proxy->owner);
+    strbuf_free(&proxy->wanted);
     mem_free(proxy);
     self->obligations--;
 }
 
-static void on_granted(void *arg UNUSED)
+void proxies_wake(void *grantor)
 {
+    Grantor *self = grantor;
+
+    mutex_lock(&self->signal_mutex);
+    self->wakes_count++;
+    condition_broadcast(&self->lock_signal);
+    mutex_unlock(&self->signal_mutex);
 }
 
 Proxy *proxies_ensure_locked(Grantor *self, const Claim *claim)
@@ -69,7 +75,7 @@ Proxy *proxies_ensure_locked(Grantor *self, const Claim *claim)
     if (is_new) {
         proxy = mem_alloc(sizeof *proxy);
         *proxy = (Proxy){.next = self->proxies, .confirmed_ns = clock_mono_ns()};
-        lock_owner_init(&proxy->owner, claim->number, on_granted, NULL);
+        lock_owner_init(&proxy->owner, claim->number, proxies_wake, self);
         proxy->owner.pid = proxy->wait.pid = claim->pid;
         proxy->owner.lasting = true;
         self->proxies = proxy;
@@ -119,6 +125,7 @@ static Status with_proxy(Ctx *ctx, Served *call, Status (*serve)(Ctx *, Served *
     Grantor *self = call->coordinator->grantor;
     Claim claim;
 
+    call->service->leader_calls_count++;
     mutex_lock(&self->mutex);
     Proxy *proxy = claim_decode(&call->body, &claim) ? proxies_ensure_locked(self, &claim) : NULL;
     bool is_free = proxy && proxy->users == 0;
@@ -159,28 +166,81 @@ Status proxies_put_clock(Ctx *ctx, Served *call)
     return storage_leader_changed(ctx);
 }
 
-static Status lock(Ctx *ctx, Served *call, Proxy *proxy)
+/* False: the time is up, the follower wants an answer, or this node no longer leads. */
+static bool await_grant(Grantor *self, Proxy *proxy, int64_t wait_ns)
 {
-    LockTable *locks = grantor_locks(call->coordinator->grantor);
+    int64_t deadline_ns = clock_mono_ns() + wait_ns;
+
+    for (bool in_time = true;;) {
+        uint64_t seen = self->wakes_count;
+
+        if (lock_collect(grantor_locks(self), &proxy->owner))
+            return true;
+        if (!in_time || atomic_exchange(&proxy->is_woken, false) || !self->coordinator->is_leading)
+            return false;
+        mutex_lock(&self->signal_mutex);
+        while (in_time && seen == self->wakes_count)
+            in_time = condition_wait_until(&self->lock_signal, &self->signal_mutex, deadline_ns);
+        mutex_unlock(&self->signal_mutex);
+    }
+}
+
+static Status lock_within(Ctx *ctx, Served *call, Proxy *proxy, int64_t wait_ns)
+{
+    Grantor *self = call->coordinator->grantor;
+    LockTable *locks = grantor_locks(self);
     uint8_t mode;
     LockTag tag;
 
+    if (!str_equal(call->body.rest, strbuf_str(&proxy->wanted))) { /* it has given that one up */
+        lock_cancel(locks, &proxy->owner);
+        strbuf_clear(&proxy->wanted);
+        strbuf_append_str(&proxy->wanted, call->body.rest);
+    }
     if (lock_item_decode(&call->body, &tag, &mode) && lock_collect(locks, &proxy->owner) &&
         lock_acquire(locks, &proxy->owner, &tag, mode, true) == LOCK_DEADLOCK) {
         error_raise(ctx, E_DEADLOCK, "deadlock detected");
         error_detail(ctx, "%s", proxy->owner.deadlock);
         return E_DEADLOCK;
     }
-    for (uint32_t i = 0; i < LOCK_POLLS; i++, shard_sleep(SHARD_MS_NS)) {
-        if (lock_collect(locks, &proxy->owner))
-            return proxies_put_clock(ctx, call);
-    }
-    return OK;
+    return await_grant(self, proxy, wait_ns) ? proxies_put_clock(ctx, call) : OK;
+}
+
+static Status lock(Ctx *ctx, Served *call, Proxy *proxy)
+{
+    return lock_within(ctx, call, proxy, LOCK_WAIT_NS_MIN);
 }
 
 Status proxies_serve_lock(Ctx *ctx, Served *call)
 {
     return with_proxy(ctx, call, lock);
+}
+
+static Status await_lock(Ctx *ctx, Served *call, Proxy *proxy)
+{
+    uint64_t wait_ns = bytes_take_u64(&call->body);
+
+    return lock_within(ctx, call, proxy, (int64_t)MIN(wait_ns, (uint64_t)LOCK_WAIT_NS_MAX));
+}
+
+Status proxies_serve_await_lock(Ctx *ctx, Served *call)
+{
+    return with_proxy(ctx, call, await_lock);
+}
+
+Status proxies_serve_wake_lock(Ctx *ctx, Served *call)
+{
+    Grantor *self = call->coordinator->grantor;
+    Claim claim = {.term = self->coordinator->term, .node = bytes_take_u32(&call->body)};
+
+    claim.number = bytes_take_u64(&call->body);
+    mutex_lock(&self->mutex);
+    Proxy *proxy = find_locked(self, &claim);
+    if (proxy)
+        proxy->is_woken = true;
+    mutex_unlock(&self->mutex);
+    proxies_wake(self);
+    return call_check(ctx, &call->body);
 }
 
 static Status note_wait(Ctx *ctx, Served *call, Proxy *proxy)

@@ -7,10 +7,12 @@
 // a later set is ahead. Any other asks first: the leader, or its sets if they are nearer.
 // A statement that runs routines has several snapshots. Each takes this node's clock, which covers
 // the sets that the node leads. If another set is ahead, it is retried with the leader's clock.
-// So is a statement that is about to wait in place: by then, some set would be ahead.
-// A REPEATABLE READ transaction asks once: the set that has all rows of its database, or the
-// leader. So does each check or action of a constraint, for a snapshot of its own.
-#include "shard/delegate/delegate.h"
+// After a wait for a row, some set is usually ahead. So a waiter asks for the leader's clock while
+// it keeps its place in the queue. If it must be retried, that is with the lock and at this
+// timestamp. A REPEATABLE READ transaction takes the leader's clock once (exact_time.c), or asks
+// the set that has all rows of its database. Each check or action of a constraint asks that set or
+// the leader, for a snapshot of its own.
+#include "shard/delegate/exact_time.h"
 
 /* A statement whose routines are retried more often moves to the leader, which never is behind. */
 #define BEHIND_MAX           8u
@@ -56,19 +58,6 @@ static Status fix(Ctx *ctx, RemoteTxn *self, Timestamp ts)
 
 // --- asking -------------------------------------------------------------------------------------
 
-/* Sends CALL_CLOCK, which has been begun. */
-static Status ask_leader(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
-{
-    Status st = OK;
-
-    TRY(delegated_call(ctx, self, NULL));
-    Timestamp clock_ts = bytes_take_u64(&self->delegated.call.reply);
-    *ts = MAX(*ts, clock_ts);
-    TRY(call_check(ctx, &self->delegated.call.reply));
-done:
-    return st;
-}
-
 static Status find_sets(Ctx *ctx, RemoteTxn *self, bool sets[SETS_MAX], bool *are_near)
 {
     Status st = OK;
@@ -96,10 +85,8 @@ static Status ask_for_time(Ctx *ctx, RemoteTxn *self)
     bool sets[SETS_MAX] = {0}, are_near;
 
     TRY(find_sets(ctx, self, sets, &are_near));
-    if (!are_near) {
-        call_begin(&self->delegated.call, CALL_CLOCK);
-        TRY(ask_leader(ctx, self, &ts));
-    }
+    if (!are_near)
+        TRY(exact_time_ask(ctx, self, &ts));
     for (SetId set = 1; are_near && set < SETS_MAX; set++) {
         if (sets[set])
             remote_request(self, set, CALL_LATEST, ts, NULL);
@@ -113,32 +100,6 @@ static Status ask_for_time(Ctx *ctx, RemoteTxn *self)
     TRY(fix(ctx, self, ts));
 done:
     return st;
-}
-
-/* Only the first attempt leaves an errand. */
-static Status ask_from_loop(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
-{
-    Delegated *delegated = &self->delegated;
-
-    if (delegated->errand_hold) {
-        Timestamp clock_ts = errand_clock(delegated->errand_hold, delegated->claim.term);
-
-        *ts = MAX(*ts, clock_ts);
-        return clock_ts ? OK : shard_to_pool(ctx);
-    }
-    SnapshotHold hold = holder_hold(self->coordinator->holder, self, *ts);
-    delegated->errand_hold = hold.number;
-    errand_leave(shard_home_view(self->coordinator->service).leader, delegated->claim.node, hold);
-    return shard_to_pool(ctx);
-}
-
-static Status ask_with_hold(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
-{
-    StrBuf *request = call_begin(&self->delegated.call, CALL_CLOCK);
-
-    bytes_put_u32(request, self->delegated.claim.node);
-    snapshot_hold_encode(request, holder_hold(self->coordinator->holder, self, *ts));
-    return ask_leader(ctx, self, ts);
 }
 
 static Status ask_set(Ctx *ctx, RemoteTxn *self, SetId set, Timestamp *ts)
@@ -167,7 +128,7 @@ Status read_time_fix(Ctx *ctx, RemoteTxn *self)
     if (set)
         TRY(ask_set(ctx, self, set, &ts));
     else
-        TRY(shard_on_event_loop() ? ask_from_loop(ctx, self, &ts) : ask_with_hold(ctx, self, &ts));
+        TRY(exact_time_hold(ctx, self, &ts));
     TRY(fix(ctx, self, ts));
     delegated->is_exact = true;
 done:
@@ -217,10 +178,7 @@ static Status ask_under_lease(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
     SetId set = lease ? lease->only_set : 0;
     *ts = holder_now_locked(holder);
     mutex_unlock(&holder->mutex);
-    if (set)
-        return ask_set(ctx, self, set, ts);
-    call_begin(&self->delegated.call, CALL_CLOCK);
-    return ask_leader(ctx, self, ts);
+    return set ? ask_set(ctx, self, set, ts) : exact_time_ask(ctx, self, ts);
 }
 
 /* Requests are told apart by their timestamp, so it is above that of the pin. */
@@ -280,6 +238,10 @@ static Status begin_plain(Ctx *ctx, RemoteTxn *self)
         shard_raise(&holder->floor_ts, delegated->leader_ts);
         return OK;
     }
+    if (delegated->retry_ts) {
+        delegated->is_exact = true;
+        return fix(ctx, self, delegated->retry_ts);
+    }
     mutex_lock(&holder->mutex);
     delegated->read_ts = holder_now_locked(holder);
     mutex_unlock(&holder->mutex);
@@ -295,18 +257,24 @@ static Status begin_with_routines(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
     Status st = OK;
     Delegated *delegated = &self->delegated;
 
+    /* It does not use the snapshot that was just taken, so the sets' checks of its own still hold.
+     */
+    if (delegated->statement.inherits)
+        delegated->statements_count--;
     if (!delegated->statement.is_nested) {
-        delegated->read_ts = *ts = delegated_next_snapshot(self);
+        *ts = delegated_next_snapshot(self);
+        delegated->read_ts = delegated->retry_ts ? delegated->retry_ts : *ts;
         delegated->is_fixed = true;
         delegated->is_exact = false;
         delegated->behind_count = delegated->was_behind ? delegated->behind_count : 0;
         delegated->was_behind |=
             delegated->statement.relations_count && !delegated->statement.can_retry;
     }
-    if (delegated->was_behind ||
-        (delegated->statement.continues && (delegated->has_waited || delegated->behind_count))) {
-        call_begin(&delegated->call, CALL_CLOCK);
-        TRY(ask_leader(ctx, self, ts));
+    if (delegated->retry_ts) {
+        delegated->exact_ts = *ts = delegated->retry_ts;
+    } else if (delegated->was_behind || (delegated->statement.continues &&
+                                         (delegated->has_waited || delegated->behind_count))) {
+        TRY(exact_time_ask(ctx, self, ts));
         delegated->exact_ts = *ts;
         shard_raise(&self->coordinator->holder->floor_ts, *ts);
     }
@@ -338,6 +306,10 @@ Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedState
     TRY(remote_enter_briefly(ctx, self));
     self->delegated.statement = *statement;
     self->delegated.has_waited &= statement->is_nested || self->delegated.was_behind;
+    if (!statement->is_nested)
+        self->delegated.waited_ts = 0;
+    if (!self->delegated.was_behind)
+        self->delegated.retry_ts = 0;
     if (!has_several_snapshots(self) && !statement->is_nested)
         self->delegated.exact_ts = 0;
     if (has_one_snapshot(self))
@@ -352,7 +324,8 @@ done:
 
 // --- reading ------------------------------------------------------------------------------------
 
-static Status retry_behind(Ctx *ctx, RemoteTxn *self)
+/* Snapshots that are taken after a wait are at or above `waited_ts`. */
+static Status retry_behind(Ctx *ctx, RemoteTxn *self, Timestamp ts)
 {
     Delegated *delegated = &self->delegated;
     bool inherits = delegated->statement.inherits;
@@ -361,6 +334,7 @@ static Status retry_behind(Ctx *ctx, RemoteTxn *self)
         ++delegated->behind_count > (inherits ? INHERITED_BEHIND_MAX : BEHIND_MAX))
         return txn_move(ctx, self->txn, 0);
     delegated->was_behind = true;
+    delegated->retry_ts = ts < delegated->waited_ts ? delegated->waited_ts : 0;
     return inherits ? txn_ask_for_retry(ctx, self->txn) : STATUS_RETRY;
 }
 
@@ -381,18 +355,28 @@ static bool is_exact(const RemoteTxn *self, Timestamp ts)
     return ts == delegated->exact_ts || (delegated->is_exact && ts == delegated->read_ts);
 }
 
-Status read_time_before_wait(Ctx *ctx, RemoteTxn *self, bool may_leave_queue)
+Status read_time_note_wait(Ctx *ctx, RemoteTxn *self)
 {
+    Status st = OK;
     Delegated *delegated = &self->delegated;
-    bool is_first = !delegated->has_waited;
+    Timestamp snapshot_ts = txn_profile(self->txn).snapshot->cluster_ts;
+    Timestamp ts = self->coordinator->holder->floor_ts, read_ts = delegated->read_ts;
 
-    delegated->has_waited = true;
-    if (!is_first || !may_leave_queue || has_one_snapshot(self) || !txn_waits_in_place(self->txn) ||
-        !(delegated->statement.can_retry || delegated->statement.is_nested) ||
-        is_exact(self, txn_profile(self->txn).snapshot->cluster_ts))
+    if (has_several_snapshots(self))
+        read_ts = snapshot_ts;
+    if (has_one_snapshot(self) || !txn_waits_in_place(self->txn) || is_exact(self, snapshot_ts) ||
+        read_ts < delegated->waited_ts)
         return OK;
-    delegated->was_behind = true;
-    return txn_ask_for_retry(ctx, self->txn);
+    ts = MAX(ts, read_ts + 1);
+    TRY(exact_time_ask(ctx, self, &ts));
+    shard_raise(&self->coordinator->holder->floor_ts, ts);
+    delegated->waited_ts = ts;
+    if (!delegated->is_fixed && delegated_is_current(self)) { /* it has read nothing yet */
+        delegated->read_ts = ts;
+        delegated->is_fixed = delegated->is_exact = true;
+    }
+done:
+    return st;
 }
 
 Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp ts)
@@ -403,7 +387,9 @@ Status read_time_prepare(Ctx *ctx, RemoteTxn *self, ReadSpread spread, Timestamp
         return OK;
     if (!self->delegated.is_fixed)
         return ask_for_time(ctx, self);
-    return spread == READ_UNCHECKED ? retry_behind(ctx, self) : OK;
+    return spread == READ_UNCHECKED
+               ? retry_behind(ctx, self, has_several_snapshots(self) ? ts : self->delegated.read_ts)
+               : OK;
 }
 
 void read_time_stamp(const RemoteTxn *self, SetId set, SetHeader *header)
@@ -438,8 +424,9 @@ Status read_time_accept_reply(Ctx *ctx, RemoteTxn *self, SetCall *call)
         return OK;
     if (!delegated->is_fixed)
         TRY(fix(ctx, self, ts));
-    if (ts != (has_several_snapshots(self) ? call->read_ts : delegated->read_ts))
-        return retry_behind(ctx, self);
+    Timestamp asked_ts = has_several_snapshots(self) ? call->read_ts : delegated->read_ts;
+    if (ts != asked_ts)
+        return retry_behind(ctx, self, asked_ts);
     RemoteBranch *branch = remote_branch(self, call->set);
     branch->checked_in = delegated->statements_count;
     branch->checked_ts = ts;

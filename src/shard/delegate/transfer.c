@@ -8,15 +8,21 @@ Timestamp transfer_depart(RemoteTxn *self, StrBuf *out)
 {
     uint64_t relation;
     void *entry;
-    StrBuf state = {0};
+    StrBuf state = {0}, locks = {0};
 
     if (self->arrival.len) { /* the client's node passes it on */
         bytes_put_str(out, self->arrival);
         return 0;
     }
+    remote_collect_quietly(self);
+    remote_unblock(self);
     bool has_snapshot =
         txn_isolation(self->txn) != ISOLATION_READ_COMMITTED && self->delegated.is_fixed;
-    claim_encode(&state, &self->delegated.claim);
+    Claim claim = self->delegated.claim;
+    delegated_list_locks(self, &locks);
+    claim.locks = strbuf_str(&locks);
+    claim_encode(&state, &claim);
+    strbuf_free(&locks);
     bytes_put_u8(&state, self->has_lost_branch);
     for (uint32_t at = 0; u64map_next(self->maps, &at, &relation, &entry);) {
         if (((const MapEntry *)entry)->writes_count)

@@ -10,6 +10,8 @@
 /* So that a standby that is far behind reports its progress. */
 #define STEP_NS (250 * SHARD_MS_NS)
 
+static_assert(SETS_MAX <= FEED_SETS, "a record's part is a set's id or a FeedPart");
+
 typedef struct SetLog {
     SetCall *call; /* NULL: not asked yet */
     uint32_t incarnation;

@@ -76,11 +76,14 @@ static Status unreadable(Ctx *ctx)
 static Status put_state(Ctx *ctx, Unsharder *self)
 {
     StrBuf row = {0};
+    SetId count = SETS_MAX;
 
+    while (count > SETS_MAX_RELEASE_0_2 && !self->incarnations[count - 1])
+        count--; /* the row ends with the last set, and has at least those of 0.2.0 */
     bytes_put_u8(&row, STATE_FORMAT);
     bytes_put_u64(&row, self->copy_ts);
     bytes_put_u64(&row, self->seed_ts);
-    for (SetId id = 0; id < SETS_MAX; id++)
+    for (SetId id = 0; id < count; id++)
         bytes_put_u32(&row, self->incarnations[id]);
     return put_buffer(ctx, self, &state_place, &row);
 }
@@ -101,7 +104,8 @@ static Status load_row(Ctx *ctx, void *arg, Str key, Str row)
         self->copy_ts = bytes_take_u64(&reader);
         self->seed_ts = bytes_take_u64(&reader);
         for (SetId id = 0; id < SETS_MAX; id++)
-            self->incarnations[id] = bytes_take_u32(&reader);
+            self->incarnations[id] =
+                id < SETS_MAX_RELEASE_0_2 || reader.rest.len ? bytes_take_u32(&reader) : 0;
     } else {
         Piece piece = {.relation = bytes_take_u32(&reader)};
 

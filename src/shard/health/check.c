@@ -122,16 +122,31 @@ static bool take_answer(const GroupCheck *group, ReplicaCheck *replica)
     return result == CALL_OK || replica->is_done;
 }
 
-static Status check_group(Ctx *ctx, const GroupCheck *group, const GroupState *view)
+static NodeSet find_replicas(const Standing *standing, SetId set)
+{
+    const GroupState *view = standing->groups[set].view;
+    NodeSet nodes = {0};
+
+    if (set == 0) {
+        for (uint32_t i = 0; i < standing->nodes_count; i++)
+            nodes.ids[nodes.count++] = standing->nodes[i].id;
+    } else if (view) {
+        for (uint32_t i = 0; i < view->seats_count; i++)
+            nodes.ids[nodes.count++] = view->seats[i].node;
+    }
+    return nodes;
+}
+
+static Status check_group(Ctx *ctx, const GroupCheck *group, NodeSet nodes)
 {
     Status st = OK;
-    uint32_t count = view ? view->seats_count : 0;
+    uint32_t count = nodes.count;
     ReplicaCheck *replicas = scope_new_array(group->scope, ReplicaCheck, count + 1);
 
     if (count == 0)
         report(group, 0, "the set could not be checked", "No node has reported a replica of it.");
     for (uint32_t i = 0; i < count; i++)
-        replicas[i] = (ReplicaCheck){.node = view->seats[i].node, .answered_ns = clock_mono_ns()};
+        replicas[i] = (ReplicaCheck){.node = nodes.ids[i], .answered_ns = clock_mono_ns()};
     while (count) {
         bool pauses = false;
 
@@ -165,7 +180,7 @@ Status health_check_files(void *arg, Ctx *ctx, CheckFound found, void *found_arg
             continue;
         group.header = (SetHeader){
             .set = id, .incarnation = table->sets[id].incarnation, .flags = HEADER_ANY_REPLICA};
-        TRY(check_group(ctx, &group, standing->groups[id].view));
+        TRY(check_group(ctx, &group, find_replicas(standing, id)));
     }
 done:
     scope_close(group.scope);

@@ -43,7 +43,7 @@ void events_add(Events *self, ClusterEvent event, const char *format, ...)
 
 void shard_add_event(ShardService *service, ClusterEvent event)
 {
-    event.node = shard_home_view(service).self;
+    event.node = shard_own_id(service);
     events_add(service->events, event, "%.*s", (int)event.message.len, event.message.ptr);
 }
 

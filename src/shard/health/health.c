@@ -6,13 +6,21 @@
 
 #include "shard/health/monitor.h"
 
+#include <stdlib.h>
+
+static_assert(SETS_MAX <= UINT8_MAX, "NodeStanding.places");
+
+static int compare_with_node(const void *id, const void *node)
+{
+    NodeId wanted = *(const NodeId *)id, found = ((const NodeStanding *)node)->id;
+
+    return (wanted > found) - (wanted < found);
+}
+
 const NodeStanding *health_node(const Standing *standing, NodeId id)
 {
-    for (uint32_t i = 0; i < standing->nodes_count; i++) {
-        if (standing->nodes[i].id == id)
-            return &standing->nodes[i];
-    }
-    return NULL;
+    return bsearch(&id, standing->nodes, standing->nodes_count, sizeof(NodeStanding),
+                   compare_with_node);
 }
 
 static bool is_live(const Standing *standing, NodeId id)
@@ -24,11 +32,7 @@ static bool is_live(const Standing *standing, NodeId id)
 
 static const GroupState *find_group(const NodeStanding *node, SetId set)
 {
-    for (uint32_t i = 0; node && i < node->report.groups_count; i++) {
-        if (node->report.groups[i].set == set)
-            return &node->report.groups[i];
-    }
-    return NULL;
+    return node && node->places[set] ? &node->report.groups[node->places[set] - 1] : NULL;
 }
 
 static bool is_of_present_incarnation(const Standing *standing, const GroupState *group)
@@ -62,7 +66,7 @@ uint64_t health_lag(const Standing *standing, NodeId id, SetId set)
     const GroupState *own = find_group(health_node(standing, id), set);
 
     if (id == group->leader ||
-        (!seat && !node_list_has(&standing->facts.table.sets[set].members, id)))
+        (set && !seat && !node_list_has(&standing->facts.table.sets[set].members, id)))
         return 0;
     if (!is_of_present_incarnation(standing, own))
         own = NULL;
@@ -246,7 +250,7 @@ Standing *health_assess(ShardService *service, Scope *scope)
     Standing *standing = scope_new(scope, Standing);
     ReceivedReport *received;
 
-    standing->self = shard_home_view(service).self;
+    standing->self = shard_own_id(service);
     monitor_read_facts(service->monitor, &standing->facts);
     standing->nodes_count = cluster_reports(*service->home, scope, &received);
     standing->nodes = scope_new_array(scope, NodeStanding, standing->nodes_count + 1);
@@ -256,6 +260,8 @@ Standing *health_assess(ShardService *service, Scope *scope)
         node->id = received[i].member.id;
         node->received = received[i];
         node->has_report = node_report_decode(scope, received[i].report, &node->report);
+        for (uint32_t k = node->report.groups_count; k > 0; k--)
+            node->places[node->report.groups[k - 1].set] = (uint8_t)k;
     }
     standing->groups = scope_new_array(scope, GroupStanding, standing->facts.table.last + 1);
     for (SetId set = 0; set <= standing->facts.table.last; set++)

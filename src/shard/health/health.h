@@ -13,6 +13,7 @@ typedef struct NodeStanding {
     ReceivedReport received;
     bool has_report; /* it may be old; see received.is_current */
     NodeReport report;
+    uint8_t places[SETS_MAX]; /* by set: its position in report.groups, plus one; 0: none */
 } NodeStanding;
 
 typedef enum GroupCondition {
@@ -49,7 +50,7 @@ typedef struct Standing {
     NodeId self;
     HealthFacts facts;
     uint32_t nodes_count;
-    NodeStanding *nodes;
+    NodeStanding *nodes;   /* in the order of their ids */
     GroupStanding *groups; /* the home group, then the sets by id */
 } Standing;
 

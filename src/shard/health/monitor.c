@@ -99,7 +99,7 @@ static void check_disk(Monitor *self, Scope *scope, DiskSpace disk)
     if (self->is_full) {
         notes_put(self->service->notes, (Note){PROBLEM_CANNOT_WRITE, 0,
                                                scope_printf(scope, "the disk of node %u is full",
-                                                            shard_home_view(self->service).self),
+                                                            shard_own_id(self->service)),
                                                NULL});
     } else {
         notes_clear(self->service->notes, PROBLEM_CANNOT_WRITE, 0);
@@ -124,7 +124,7 @@ static void add_incidents(const ShardService *service, Scope *scope, NodeReport 
     for (uint32_t i = 0; i < count; i++)
         notes[report->notes_count++] =
             (Note){kinds[incidents[i].kind], node_set_of_path(dir, incidents[i].path),
-                   scope_printf(scope, "on node %u, %s", shard_home_view(service).self,
+                   scope_printf(scope, "on node %u, %s", shard_own_id(service),
                                 incident_kind_summary(incidents[i].kind)),
                    incidents[i].message};
 }
@@ -239,7 +239,7 @@ static void monitor_main(void *arg)
 
     for (; !event_is_set(&self->stopping);
          event_wait_until(&self->stopping, clock_mono_ns() + ROUND_NS)) {
-        if (!shard_home_view(self->service).self)
+        if (!shard_own_id(self->service))
             continue;
         Coordinator *coordinator = shard_borrow_node(self->service);
         if (coordinator) {

@@ -35,7 +35,7 @@ static void put_group(StrBuf *out, const GroupState *group, bool with_figures)
     }
 }
 
-static void take_group(ByteReader *reader, GroupState *out)
+static void take_group(Scope *scope, ByteReader *reader, GroupState *out)
 {
     out->set = bytes_take_u32(reader);
     out->term = bytes_take_u64(reader);
@@ -47,6 +47,7 @@ static void take_group(ByteReader *reader, GroupState *out)
     log_point_decode(reader, &out->last);
     uint32_t count = bytes_take_u8(reader);
     reader->bad |= count > MEMBERS_MAX || out->set >= SETS_MAX;
+    out->seats = scope_new_array(scope, SeatState, count + 1);
     for (; !reader->bad && out->seats_count < count; out->seats_count++) {
         SeatState *seat = &out->seats[out->seats_count];
 
@@ -132,7 +133,7 @@ bool node_report_decode(Scope *scope, Str encoded, NodeReport *out)
     out->groups_count = reader.bad ? 0 : groups_count;
     out->groups = scope_new_array(scope, GroupState, out->groups_count + 1);
     for (uint32_t i = 0; i < out->groups_count; i++)
-        take_group(&reader, &out->groups[i]);
+        take_group(scope, &reader, &out->groups[i]);
     NoteList notes = {0};
     take_notes(scope, &reader, &notes);
     if (reader.rest.len)

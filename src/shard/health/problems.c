@@ -167,7 +167,8 @@ static void check_set(Finder *finder, SetId id)
                                                  : name_missing(scope, group, &group->up)));
     else if (group->condition == GROUP_UNAVAILABLE && !is_refounding)
         add(finder, PROBLEM_SET_ABANDONED, 0, id,
-            scope_printf(scope, "set %u has no shards and no quorum", id));
+            scope_printf(scope, "set %u %s no quorum", id,
+                         set->policy.is_log ? "is a commit log and has" : "has no shards and"));
     else if (group->condition == GROUP_DEGRADED && group->is_used)
         add(finder, PROBLEM_SET_DEGRADED, 0, id,
             scope_printf(scope, "the shards in set %u have too few healthy replicas: %u%s", id,

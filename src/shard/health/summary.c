@@ -39,13 +39,17 @@ static const char *find_stop_risk(const Standing *standing, Scope *scope, NodeId
         return "this node has no quorum and does not reach it, so it may still serve the others";
     for (SetId id = 0; id <= standing->facts.table.last; id++) {
         const GroupStanding *group = &standing->groups[id];
-        const char *subject = id ? scope_printf(scope, "the shards in set %u", id) : "the cluster";
+        const SetInfo *set = &standing->facts.table.sets[id];
+        bool is_log = id && set->policy.is_log && set_takes_shards(set);
 
-        uint32_t remaining = count_remaining(standing, &group->healthy, node);
-
-        if (!group->is_used || !node_set_has(&group->up, node) ||
-            remaining > group->voters.count / 2)
+        if (!(group->is_used || is_log) || !node_set_has(&group->up, node))
             continue;
+        uint32_t remaining = count_remaining(standing, &group->healthy, node);
+        if (remaining > group->voters.count / 2)
+            continue;
+        const char *subject =
+            id ? scope_printf(scope, "the %s in set %u", is_log ? "commit log" : "shards", id)
+               : "the cluster";
         risk = scope_printf(
             scope, "%s%s%s would have %u of %u voters live%s and caught up", risk ? risk : "",
             risk ? "; " : "", subject, remaining, group->voters.count,
@@ -117,6 +121,7 @@ static void describe_sets(const Standing *standing, Scope *scope, ClusterHealth 
             .wanted_count = set->policy.replicas,
             .lag = lag,
             .has_shards = group->is_used,
+            .is_commit_log = set->policy.is_log,
             .survivor = group->survivor,
             .survivor_us = (int64_t)(group->survivor_last.commit_ts >> TIMESTAMP_COUNTER_BITS)};
         out->unavailable_count +=

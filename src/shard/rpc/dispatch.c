@@ -12,6 +12,9 @@ typedef enum CallTarget {
     TO_PROCESS,
 } CallTarget;
 
+/* A longer request would keep an event loop from its clients. */
+#define LOOP_REQUEST_BYTES_MAX ((size_t)16 << 10)
+
 static const struct {
     Status (*serve)(Ctx *ctx, Served *call);
     CallTarget target;
@@ -38,6 +41,13 @@ static Status serve_with_coordinator(Ctx *ctx, Served *call, CallKind kind)
     return st;
 }
 
+/* SHARD-14. These calls can stop where they would wait, and be resumed by a thread. */
+static bool suits_loop(const Served *call, CallKind kind)
+{
+    return call->body.rest.len <= LOOP_REQUEST_BYTES_MAX && !call->branch->fragment &&
+           (kind == CALL_ROWS || kind == CALL_GET || kind == CALL_PROMISE || kind == CALL_DECIDE);
+}
+
 static Status dispatch(Ctx *ctx, Served *call)
 {
     Status st = OK;
@@ -46,6 +56,8 @@ static Status dispatch(Ctx *ctx, Served *call)
     if (version != CALL_VERSION || kind >= ARRAY_COUNT(handlers) || !handlers[kind].serve)
         FAIL(ctx, E_PROTOCOL_VIOLATION, "another node does not know call %u of version %u", kind,
              version);
+    if (branch_is_on_foreign_loop(call->branch) && !suits_loop(call, kind))
+        return STATUS_TO_POOL;
     if (handlers[kind].target == TO_PROCESS)
         return handlers[kind].serve(ctx, call);
     if (handlers[kind].target != TO_SET)
@@ -65,6 +77,8 @@ static Status dispatch(Ctx *ctx, Served *call)
         fragment_try_end(call->branch);
     if (call->header.flags & HEADER_DELEGATED)
         st = participant_admit_delegate(ctx, call->participant, call->header.home_term);
+    if (st != OK && branch_is_on_foreign_loop(call->branch))
+        st = STATUS_TO_POOL;
     if (st == OK && kind != CALL_ROWS)
         st = branch_apply_queued(ctx, call);
     if (st == OK)
@@ -87,7 +101,9 @@ Status endpoint_serve(ShardService *service, Branch *branch, Str request, StrBuf
     strbuf_clear(reply);
     strbuf_append(reply, "\0", REPLY_HEADER_BYTES);
     Status st = dispatch(&ctx, &call);
-    if (st != OK) {
+    if (st != STATUS_TO_POOL || branch->is_local)
+        branch->applied_bytes = 0;
+    if (st != OK && (st != STATUS_TO_POOL || branch->is_local)) {
         reply->len = REPLY_HEADER_BYTES;
         reply->ptr[REPLY_RESULT_AT] = st == E_LEADER_CHANGED ? CALL_REFUSED : CALL_FAILED;
         call_error_encode(reply, &ctx.error);

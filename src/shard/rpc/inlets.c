@@ -3,7 +3,8 @@
 // The lines from other nodes, and the threads that serve their calls. A thread that receives a
 // request serves it. Calls may block, so another thread always stays free for the next one. A
 // branch between two calls has no thread. A line is cut when its caller is down, and a stream is
-// ended when it holds state for a coordinator that has been replaced.
+// ended when it holds state for a coordinator that has been replaced. An event loop receives the
+// requests of another node's loop, and leaves those that would block to the threads.
 #include "cluster/net/line.h"
 #include "os/poller.h"
 #include "shard/set/participant.h"
@@ -20,8 +21,9 @@ typedef struct Endpoint {
     struct Endpoint *next, *next_ready;
     struct Inlet *inlet;
     uint32_t stream;
-    bool is_busy;   /* it is ready or being served, so only that thread uses the rest */
-    bool is_closed; /* it is in no bucket, and is only to be freed */
+    bool is_busy;              /* it is ready or being served, so only that thread uses the rest */
+    bool is_closed;            /* it is in no bucket, and is only to be freed */
+    bool is_waiting, is_woken; /* its call awaits its turn in a set; and that has come already */
     StrBuf request;
     Branch *branch;
 } Endpoint;
@@ -31,6 +33,11 @@ typedef struct Inlet {
     Inlets *inlets;
     NodeId from;
     Line *line;
+    uint64_t key;                     /* in the threads' poller */
+    ShardLoop *loop;                  /* that receives; NULL: the threads */
+    LoopSocket socket;                /* for that loop */
+    Endpoint **arrived_end;           /* of the loop's list of requests, while it receives */
+    bool is_receiving, has_news;      /* the latter came while a thread was receiving */
     uint32_t references;              /* its endpoints, and one until it has ended */
     Endpoint *buckets[BUCKETS_COUNT]; /* by stream */
 } Inlet;
@@ -51,6 +58,9 @@ struct Inlets {
     Endpoint *ready, **ready_end;
     CallThread *threads;
     uint32_t free_count; /* threads that are not serving */
+    uint64_t last_number;
+    ShardLoop **loops; /* NULL where one is not running */
+    uint32_t loops_count;
     int64_t sweep_ns;
 };
 
@@ -73,6 +83,35 @@ static void make_ready_locked(Endpoint *endpoint)
     endpoint->next_ready = NULL;
     *self->ready_end = endpoint;
     self->ready_end = &endpoint->next_ready;
+}
+
+static void resume_locked(Endpoint *endpoint)
+{
+    ShardLoop *loop = endpoint->inlet->loop;
+
+    endpoint->is_waiting = endpoint->is_woken = false;
+    if (!loop || loop->has_left) {
+        make_ready_locked(endpoint);
+        poller_wake(&endpoint->inlet->inlets->poller);
+        return;
+    }
+    endpoint->next_ready = loop->resumed;
+    loop->resumed = endpoint;
+    if (loop != shard_own_loop() && !endpoint->next_ready)
+        loop->host.wake(loop->host.arg);
+}
+
+static void wake_endpoint(void *arg)
+{
+    Endpoint *endpoint = arg;
+    Inlets *self = endpoint->inlet->inlets;
+
+    mutex_lock(&self->mutex);
+    if (endpoint->is_waiting)
+        resume_locked(endpoint);
+    else
+        endpoint->is_woken = true;
+    mutex_unlock(&self->mutex);
 }
 
 /* Ending its branch may block, so that is work like a call. */
@@ -105,6 +144,7 @@ static void end_inlet_locked(Inlet *inlet)
         while (inlet->buckets[i])
             close_locked(&inlet->buckets[i]);
     }
+    loop_socket_close(&inlet->socket);
     line_cut(inlet->line);
     unref_locked(inlet);
 }
@@ -126,13 +166,22 @@ static bool take_piece_locked(Inlet *inlet, const Piece *piece)
     if (!*at) {
         *at = mem_alloc(sizeof **at);
         **at = (Endpoint){.inlet = inlet, .stream = piece->head.stream, .branch = branch_new()};
+        (*at)->branch->waker = (TxnWaker){wake_endpoint, *at};
         inlet->references++;
     }
     if ((*at)->is_busy || (*at)->request.len + piece->bytes.len > MESSAGE_BYTES_MAX)
         return false;
     strbuf_append_str(&(*at)->request, piece->bytes);
-    if (!(piece->head.flags & PIECE_MORE))
+    if (piece->head.flags & PIECE_MORE)
+        return true;
+    if (!inlet->arrived_end) {
         make_ready_locked(*at);
+        return true;
+    }
+    (*at)->is_busy = true;
+    (*at)->next_ready = NULL;
+    *inlet->arrived_end = *at;
+    inlet->arrived_end = &(*at)->next_ready;
     return true;
 }
 
@@ -207,7 +256,18 @@ static void serve_locked(Inlets *self, Endpoint *endpoint, StrBuf *reply)
     PieceHead head = {.stream = endpoint->stream};
 
     mutex_unlock(&self->mutex);
-    (void)endpoint_serve(self->service, endpoint->branch, strbuf_str(&endpoint->request), reply);
+    Str request = strbuf_str(&endpoint->request);
+    if (endpoint_serve(self->service, endpoint->branch, request, reply) == STATUS_TO_POOL) {
+        ASSERT(shard_on_event_loop());
+        mutex_lock(&self->mutex);
+        if (endpoint->branch->turn == TURN_NOT_AWAITED)
+            make_ready_locked(endpoint);
+        else if (endpoint->is_woken)
+            resume_locked(endpoint);
+        else
+            endpoint->is_waiting = true;
+        return;
+    }
     bool is_open = reply->ptr[REPLY_IS_OPEN_AT];
     recycle(&endpoint->request);
     mutex_lock(&self->mutex);
@@ -217,7 +277,9 @@ static void serve_locked(Inlets *self, Endpoint *endpoint, StrBuf *reply)
     bool is_done = endpoint->is_busy = endpoint->is_closed;
     inlet->references++;
     mutex_unlock(&self->mutex);
-    if (is_awaited)
+    if (is_awaited && shard_on_event_loop())
+        line_post(inlet->line, head, strbuf_str(reply));
+    else if (is_awaited)
         (void)line_send(inlet->line, head, strbuf_str(reply), (Patience){is_wanted, inlet});
     recycle(reply);
     mutex_lock(&self->mutex);
@@ -236,18 +298,43 @@ static Endpoint *take_ready_locked(Inlets *self)
     return endpoint;
 }
 
-static void receive_locked(Inlets *self)
+/* NULL: it has ended, or another thread is receiving and will see the input. */
+static Inlet *take_event_locked(Inlets *self, PollerEvent event)
 {
-    mutex_unlock(&self->mutex);
-    Inlet *inlet = poller_wait(&self->poller, LINE_POLL_MS);
-    mutex_lock(&self->mutex); /* after the thread that has watched it again */
+    Inlet *inlet = self->first;
+
+    while (inlet && inlet->key != event.key)
+        inlet = inlet->next;
     if (!inlet)
-        return;
+        return NULL;
+    inlet->has_news = inlet->is_receiving || event.has_ended;
+    return inlet->is_receiving ? NULL : inlet;
+}
+
+/* A short read has emptied the socket, so it usually needs no system call to be watched again. */
+static void receive_locked(Inlets *self, Inlet *inlet)
+{
+    inlet->is_receiving = true;
     mutex_unlock(&self->mutex);
-    bool is_open = line_receive(inlet->line, 0, take_piece, inlet);
+    bool is_open = line_receive(inlet->line, false, take_piece, inlet);
     mutex_lock(&self->mutex);
-    if (!is_open || !poller_watch(&self->poller, line_fd(inlet->line), inlet, false))
+    inlet->is_receiving = false;
+    if (is_open && !inlet->loop && (inlet->has_news || line_may_have_more(inlet->line)))
+        is_open = poller_watch(&self->poller, line_fd(inlet->line), inlet->key, false);
+    if (!is_open)
         end_inlet_locked(inlet);
+}
+
+static void await_input_locked(Inlets *self)
+{
+    PollerEvent event;
+
+    mutex_unlock(&self->mutex);
+    uint32_t count = poller_wait(&self->poller, LINE_POLL_MS, &event, 1);
+    mutex_lock(&self->mutex);
+    Inlet *inlet = count ? take_event_locked(self, event) : NULL;
+    if (inlet)
+        receive_locked(self, inlet);
 }
 
 static void reap_locked(Inlets *self)
@@ -320,7 +407,7 @@ static void thread_main(void *arg)
         } else if (self->free_count > 1 && now_ns - worked_ns > IDLE_NS) {
             break;
         } else {
-            receive_locked(self);
+            await_input_locked(self);
         }
     }
     self->free_count--;
@@ -330,18 +417,143 @@ static void thread_main(void *arg)
     mutex_unlock(&self->mutex);
 }
 
+// --- event loops --------------------------------------------------------------------------------
+
+/* Serves a list of calls, and releases the mutex. Replies to one node go out together. */
+static void serve_all_and_unlock(Inlets *self, ShardLoop *loop, Endpoint *list)
+{
+    while (list) {
+        Inlet *inlet = list->inlet;
+
+        inlet->references++;
+        while (list && list->inlet == inlet) {
+            Endpoint *endpoint = list;
+
+            list = endpoint->next_ready;
+            if (endpoint->is_closed)
+                make_ready_locked(endpoint);
+            else
+                serve_locked(self, endpoint, &loop->reply);
+        }
+        mutex_unlock(&self->mutex);
+        line_flush(inlet->line);
+        mutex_lock(&self->mutex);
+        unref_locked(inlet);
+    }
+    bool needs_thread = self->ready != NULL;
+    mutex_unlock(&self->mutex);
+    if (needs_thread)
+        poller_wake(&self->poller);
+}
+
+static void serve_on_loop(void *arg)
+{
+    Inlet *inlet = arg;
+    Inlets *self = inlet->inlets;
+    Endpoint *arrived = NULL;
+
+    mutex_lock(&self->mutex);
+    inlet->references++;
+    inlet->arrived_end = &arrived;
+    receive_locked(self, inlet);
+    inlet->arrived_end = NULL;
+    unref_locked(inlet);
+    serve_all_and_unlock(self, shard_own_loop(), arrived);
+}
+
+static void give_to_threads_locked(Inlets *self, Inlet *inlet)
+{
+    loop_socket_close(&inlet->socket);
+    inlet->loop = NULL;
+    if (!poller_watch(&self->poller, line_fd(inlet->line), inlet->key, true))
+        end_inlet_locked(inlet);
+}
+
+void inlets_review_on_loop(Inlets *self, ShardLoop *loop)
+{
+    mutex_lock(&self->mutex);
+    for (Inlet *inlet = self->first, *next; inlet; inlet = next) {
+        next = inlet->next;
+        if (inlet->loop != loop || inlet->socket.watch)
+            continue;
+        if (loop_socket_open(&inlet->socket, line_fd(inlet->line)))
+            loop_socket_switch(&inlet->socket, true);
+        else
+            give_to_threads_locked(self, inlet);
+    }
+    mutex_unlock(&self->mutex);
+}
+
+void inlets_resume_on_loop(Inlets *self, ShardLoop *loop)
+{
+    while (loop->resumed) {
+        mutex_lock(&self->mutex);
+        serve_all_and_unlock(self, loop, atomic_exchange(&loop->resumed, NULL));
+    }
+}
+
+void inlets_add_loop(Inlets *self, ShardLoop *loop, uint32_t index)
+{
+    mutex_lock(&self->mutex);
+    self->loops = mem_realloc(self->loops, MAX(self->loops_count, index + 1) * sizeof(ShardLoop *));
+    while (self->loops_count <= index)
+        self->loops[self->loops_count++] = NULL;
+    self->loops[index] = loop;
+    mutex_unlock(&self->mutex);
+}
+
+void inlets_remove_loop(Inlets *self, ShardLoop *loop)
+{
+    mutex_lock(&self->mutex);
+    for (uint32_t i = 0; i < self->loops_count; i++)
+        self->loops[i] = self->loops[i] == loop ? NULL : self->loops[i];
+    for (Inlet *inlet = self->first, *next; inlet; inlet = next) {
+        next = inlet->next;
+        if (inlet->loop == loop)
+            give_to_threads_locked(self, inlet);
+    }
+    loop->has_left = true;
+    for (Endpoint *endpoint = atomic_exchange(&loop->resumed, NULL), *next; endpoint;
+         endpoint = next) {
+        next = endpoint->next_ready;
+        resume_locked(endpoint);
+    }
+    mutex_unlock(&self->mutex);
+}
+
+/* A node under little load uses only its first loop, and then so does this one. */
+static ShardLoop *choose_loop_locked(const Inlets *self, NodeId from)
+{
+    uint32_t count = 0;
+
+    for (const Inlet *inlet = self->first; inlet; inlet = inlet->next)
+        count += inlet->from == from && inlet->loop;
+    return self->loops_count ? self->loops[count % self->loops_count] : NULL;
+}
+
 // --- the service --------------------------------------------------------------------------------
 
-void shard_accept(ShardService *service, LinkSocket socket, NodeId from)
+void shard_accept(ShardService *service, LinkSocket socket, NodeId from, bool is_for_loop)
 {
     Inlets *self = service->inlets;
     Inlet *inlet = mem_alloc(sizeof *inlet);
 
     mutex_lock(&self->mutex);
-    *inlet = (Inlet){self->first, self, from, line_adopt(socket), .references = 1};
+    *inlet = (Inlet){.next = self->first,
+                     .inlets = self,
+                     .from = from,
+                     .line = line_adopt(socket),
+                     .key = ++self->last_number,
+                     .loop = is_for_loop ? choose_loop_locked(self, from) : NULL,
+                     .socket = {.on_input = serve_on_loop, .arg = inlet},
+                     .references = 1};
     self->first = inlet;
-    if (service->stopping || !poller_watch(&self->poller, socket.fd, inlet, true))
+    if (service->stopping)
         end_inlet_locked(inlet);
+    else if (inlet->loop)
+        shard_loop_request_review(inlet->loop);
+    else
+        give_to_threads_locked(self, inlet);
     keep_one_free_locked(self);
     mutex_unlock(&self->mutex);
 }
@@ -385,5 +597,6 @@ void inlets_free(Inlets *self)
     ASSERT(!self->first && !self->threads);
     poller_close(&self->poller);
     mutex_free(&self->mutex);
+    mem_free(self->loops);
     mem_free(self);
 }

@@ -35,6 +35,7 @@ typedef enum HeaderFlag {
     HEADER_ANY_REPLICA = 4, /* a follower of the set may serve the read */
     /* With HEADER_LATEST: the timestamp covered the caller's local_ts when it was chosen. */
     HEADER_HAS_LOCAL = 8,
+    HEADER_NOTES_MOVES = 128, /* the caller sends ROW_OP_NOTE_MOVE */
 } HeaderFlag;
 
 typedef struct SetHeader {
@@ -55,6 +56,11 @@ typedef struct SetHeader {
 /* Operations beside those of RowOpKind; both end a lock wait. */
 #define BRANCH_OP_UNDO     32
 #define BRANCH_OP_ROLLBACK 33
+
+/* A set answers ROWS_WAIT after the first of these. A request that goes on with that wait may allow
+   it up to the second. */
+#define LOCK_WAIT_NS_MIN INT64_C(20000000)
+#define LOCK_WAIT_NS_MAX INT64_C(500000000)
 
 typedef enum RowsStop { ROWS_DONE, ROWS_WAIT, ROWS_RETRY, ROWS_FLAGGED } RowsStop;
 

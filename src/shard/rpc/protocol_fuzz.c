@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The decoders of calls, directives, shard maps, set tables, reports and events on arbitrary bytes;
-// the first byte chooses one. Whatever is accepted must be safe to use.
+// The decoders of calls, directives, shard maps, set tables, commit records, reports and events on
+// arbitrary bytes; the first byte chooses one. Whatever is accepted must be safe to use.
 #include "monitor/events.h"
 #include "shard/balance/directive.h"
+#include "shard/coord/commit_record.h"
 #include "shard/coord/shard_map.h"
 #include "shard/health/node_report.h"
 
@@ -51,9 +52,10 @@ static void decode_directive(Ctx *ctx UNUSED, Scope *scope, ByteReader *reader)
     Directive *directive = scope_new(scope, Directive);
     StrBuf again = {0};
 
-    directive_decode(reader, directive);
+    bool is_brief = reader->rest.len % 2;
+    directive_decode(reader, is_brief, directive);
     if (!reader->bad)
-        directive_encode(&again, directive);
+        directive_encode(&again, directive, is_brief);
     strbuf_free(&again);
 }
 
@@ -103,11 +105,19 @@ static void decode_event(Ctx *ctx UNUSED, Scope *scope, ByteReader *reader)
     cluster_event_decode(key, str_copy(scope, reader->rest), &event);
 }
 
+static void decode_record(Ctx *ctx UNUSED, Scope *scope UNUSED, ByteReader *reader)
+{
+    CommitRecord record = commit_record_parse(reader->rest);
+
+    for (Promise promise; commit_record_next_promise(&record, &promise);)
+        ASSERT(set_id_is_valid(promise.set) && promise.image.len < reader->rest.len);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     static void (*const decoders[])(Ctx *, Scope *, ByteReader *) = {
-        decode_request, decode_replies, decode_claim,       decode_directive,
-        decode_map,     decode_sets,    decode_node_report, decode_event};
+        decode_request, decode_replies,     decode_claim, decode_directive, decode_map,
+        decode_sets,    decode_node_report, decode_event, decode_record};
     ByteReader reader = {.rest = str_make((const char *)bytes, count)};
     Scope *scope = scope_open(NULL, "fuzz");
     Ctx ctx;

@@ -84,7 +84,7 @@ done:
     return st;
 }
 
-Status anchor_serve_relay(Ctx *ctx, Served *call)
+static Status relay(Ctx *ctx, Served *call, CallKind kind)
 {
     Status st = OK;
     SetId anchor = bytes_take_u32(&call->body);
@@ -92,11 +92,21 @@ Status anchor_serve_relay(Ctx *ctx, Served *call)
     call->body.bad |= !set_id_is_valid(anchor);
     TRY(call_check(ctx, &call->body));
     SetCall *relayed = set_call_new(call->scope, call->coordinator, anchor);
-    strbuf_append_str(set_call_begin(relayed, CALL_PUSH_ANCHOR, (SetHeader){0}), call->body.rest);
+    strbuf_append_str(set_call_begin(relayed, kind, (SetHeader){0}), call->body.rest);
     TRY(set_call_run(ctx, relayed));
     strbuf_append_str(call->reply, relayed->call.reply.rest);
 done:
     return st;
+}
+
+Status anchor_serve_relay(Ctx *ctx, Served *call)
+{
+    return relay(ctx, call, CALL_PUSH_ANCHOR);
+}
+
+Status anchor_serve_relay_recover(Ctx *ctx, Served *call)
+{
+    return relay(ctx, call, CALL_RECOVER);
 }
 
 // --- collecting ---------------------------------------------------------------------------------

@@ -4,15 +4,13 @@
 // locks. It ends with its connection or with the leader's term, and is never reopened. A call that
 // only reads leaves nothing behind.
 #include "shard/set/lent_writes.h"
-#include "shard/set/participant.h"
+#include "shard/set/promises.h"
 #include "storage/export/cursor.h"
 #include "storage/overflow/overflow.h"
 #include "storage/replica/replica.h"
 #include "txn/hidden.h"
 #include "txn/lock.h"
-
-/* A lock wait returns to the coordinator this often, for cancels and deadlock detection. */
-#define LOCK_POLL_NS (20 * SHARD_MS_NS)
+#include "txn/rows/follow.h"
 
 Branch *branch_new(void)
 {
@@ -61,7 +59,7 @@ Status branch_enter(Ctx *ctx, Served *call)
     mutex_lock(&self->mutex);
     while (branch->is_listed && !self->is_serving) /* participant_stop resets it */
         condition_wait(&self->changed, &self->mutex);
-    if (!branch->participant && self->is_serving && !self->is_draining) {
+    if (!branch->participant && self->is_serving && !self->is_draining && !self->is_recovering) {
         ClusterRole role = self->is_reader ? CLUSTER_FOLLOWING : cluster_view(self->group).role;
         branch->is_listed = call->header.ops.len ? role == CLUSTER_LEADING
                                                  : self->is_reader || cluster_role_leads(role);
@@ -83,7 +81,7 @@ void branch_leave(Served *call, bool aborts)
     Participant *self = call->participant;
     Branch *branch = call->branch;
     bool ends = aborts || !(branch->number || branch->watch || branch->fragment || branch->backup ||
-                            branch->log);
+                            branch->log || branch->turn != TURN_NOT_AWAITED);
 
     scope_reset(branch->scope);
     if (ends)
@@ -97,10 +95,12 @@ void branch_leave(Served *call, bool aborts)
         if (branch->next)
             branch->next->link = branch->link;
         watch_end_locked(branch);
+        turns_leave_locked(self, branch);
         branch->is_listed = false;
         branch->participant = NULL;
     }
     branch->is_in_call = false;
+    branch->met_ts = self->met_ts;
     if (--self->calls == 0 && !self->is_serving)
         condition_broadcast(&self->changed);
     mutex_unlock(&self->mutex);
@@ -159,9 +159,30 @@ static void on_granted(void *arg)
     mutex_unlock(&branch->mutex);
 }
 
-static bool await_grant(Branch *branch)
+void branch_wake(Branch *branch)
 {
-    int64_t deadline_ns = clock_mono_ns() + LOCK_POLL_NS;
+    mutex_lock(&branch->mutex);
+    branch->is_woken = true;
+    condition_signal(&branch->granted);
+    mutex_unlock(&branch->mutex);
+}
+
+Status branch_serve_wake(Ctx *ctx UNUSED, Served *call)
+{
+    Participant *self = call->participant;
+
+    mutex_lock(&self->mutex);
+    for (Branch *branch = self->branches; branch; branch = branch->next) {
+        if (branch->pid == call->header.pid && branch->number)
+            branch_wake(branch);
+    }
+    mutex_unlock(&self->mutex);
+    return OK;
+}
+
+static bool await_grant(Branch *branch, int64_t wait_ns)
+{
+    int64_t deadline_ns = clock_mono_ns() + wait_ns;
     bool in_time = !shard_on_event_loop();
 
     while (txn_is_waiting(branch->txn)) {
@@ -169,9 +190,10 @@ static bool await_grant(Branch *branch)
             return false;
         shard_note_wait();
         mutex_lock(&branch->mutex);
-        in_time = branch->is_granted ||
-                  condition_wait_until(&branch->granted, &branch->mutex, deadline_ns);
-        branch->is_granted = false;
+        if (!branch->is_granted && !branch->is_woken)
+            in_time = condition_wait_until(&branch->granted, &branch->mutex, deadline_ns);
+        in_time &= !branch->is_woken;
+        branch->is_granted = branch->is_woken = false;
         mutex_unlock(&branch->mutex);
     }
     return true;
@@ -247,16 +269,23 @@ static Status apply_checked(Ctx *ctx, Served *call, const RowOp *op, RowsStop *s
     TxnVerdict verdict = TXN_WAIT;
     const Snapshot *snapshot;
     bool flag = false, is_pending = false;
+    int64_t wait_ns = LOCK_WAIT_NS_MIN;
 
+    if (call->body.rest.len) {
+        uint64_t allowed_ns = bytes_take_u64(&(ByteReader){.rest = call->body.rest});
+
+        if (*stop == ROWS_WAIT || allowed_ns == 0)
+            wait_ns = (int64_t)MIN(allowed_ns, (uint64_t)LOCK_WAIT_NS_MAX);
+    }
     if (*stop != ROWS_WAIT)
-        TRY(unlocked_await(ctx, call->participant, op, LOCK_POLL_NS, &is_pending));
+        TRY(unlocked_await(ctx, call->participant, op, LOCK_WAIT_NS_MIN, &is_pending));
     if (is_pending) {
         *stop = ROWS_WAIT;
         return OK;
     }
     if (!txn_profile(txn).snapshot->view)
         TRY(branch_snapshot(ctx, call, 0, &snapshot));
-    while (verdict == TXN_WAIT && (*stop != ROWS_WAIT || await_grant(call->branch))) {
+    while (verdict == TXN_WAIT && (*stop != ROWS_WAIT || await_grant(call->branch, wait_ns))) {
         TRY(txn_branch_row(ctx, txn, op, &flag, &verdict));
         *stop = verdict == TXN_WAIT    ? ROWS_WAIT
                 : verdict == TXN_RETRY ? ROWS_RETRY
@@ -288,6 +317,23 @@ done:
     return st;
 }
 
+/* A ROW_OP_FOLLOW has not found its row as it was read. It keeps only the lock of a live one. */
+static Status answer_follow(Ctx *ctx, Served *call, const RowOp *op, WriteMark mark,
+                            RowsResult *result)
+{
+    Status st = OK;
+    bool keeps_lock;
+
+    TRY(follow_serve_answer(ctx, call->scope, call->branch->txn, op, &result->row, &keeps_lock));
+    if (!keeps_lock)
+        undo(call->branch, mark, true);
+    TRY(participant_await_reads(ctx, call->participant,
+                                storage_installed_ts(call->participant->node->storage),
+                                &(KeyPlace){op->relation, op->key}, 1));
+done:
+    return st;
+}
+
 /* A write compares them with the installed ones. On an event loop its row is new or locked. */
 static Status await_large_values(Ctx *ctx, Served *call, const RowOp *op)
 {
@@ -295,8 +341,17 @@ static Status await_large_values(Ctx *ctx, Served *call, const RowOp *op)
     bool is_pending = overflow_may_exist(op->relation) && !shard_on_event_loop();
 
     while (st == OK && is_pending)
-        st = unlocked_await(ctx, call->participant, op, LOCK_POLL_NS, &is_pending);
+        st = unlocked_await(ctx, call->participant, op, LOCK_WAIT_NS_MIN, &is_pending);
     return st;
+}
+
+/* Only operations that may be begun again after STATUS_TO_POOL. */
+static bool suits_foreign_loop(const RowOp *op)
+{
+    if (op->kind <= ROW_OP_ERASE) /* with a mode, a fetch has locked the row */
+        return op->mode || !overflow_may_exist(op->relation);
+    return (int)op->kind >= BRANCH_OP_UNDO || op->kind == ROW_OP_FETCH ||
+           op->kind == ROW_OP_FETCH_DURABLE || op->kind == ROW_OP_INSERT;
 }
 
 static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsResult *result)
@@ -310,10 +365,14 @@ static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsResult *result)
 
     row_op_decode(ops, &op, &mark);
     TRY(call_check(ctx, ops));
+    if (branch_is_on_foreign_loop(branch) && !suits_foreign_loop(&op))
+        return STATUS_TO_POOL;
     txn_branch_skip_to(branch->txn, mark);
     if ((int)op.kind == BRANCH_OP_UNDO || (int)op.kind == BRANCH_OP_ROLLBACK) {
         undo(branch, mark, (int)op.kind == BRANCH_OP_ROLLBACK);
         result->stop = ROWS_DONE;
+    } else if (op.kind == ROW_OP_NOTE_MOVE) {
+        TRY(txn_branch_row(ctx, branch->txn, &op, &flag, &verdict));
     } else if (op.kind <= ROW_OP_ERASE) {
         TRY(await_large_values(ctx, call, &op));
         TRY(txn_branch_row(ctx, branch->txn, &op, &flag, &verdict));
@@ -321,13 +380,16 @@ static Status apply(Ctx *ctx, Served *call, ByteReader *ops, RowsResult *result)
         if (result->stop != ROWS_WAIT) /* else it is noted, and a grant may be adding a lock */
             note_savepoint(branch, mark);
         st = apply_checked(ctx, call, &op, &result->stop);
-        return st == OK && op.kind >= ROW_OP_FETCH && result->stop != ROWS_WAIT
+        if (st == OK && op.kind == ROW_OP_FOLLOW)
+            return result->stop == ROWS_FLAGGED ? answer_follow(ctx, call, &op, mark, result) : OK;
+        bool fetches = op.kind == ROW_OP_FETCH || op.kind == ROW_OP_FETCH_DURABLE;
+        return st == OK && fetches && result->stop != ROWS_WAIT
                    ? fetch(ctx, call, &op, mark, result)
                    : st;
     }
 done:
-    if (st != OK) /* its statement may have been acknowledged */
-        branch_reset(branch);
+    if (st != OK && (st != STATUS_TO_POOL || branch->is_local))
+        branch_reset(branch); /* its statement may have been acknowledged */
     return st;
 }
 
@@ -353,15 +415,21 @@ static Status apply_all(Ctx *ctx, Served *call, RowsResult *result)
     Branch *branch = call->branch;
     ByteReader ops = {.rest = call->header.ops};
 
+    bytes_take(&ops, branch->applied_bytes);
     if (ops.rest.len == 0)
         goto done;
     TRY(branch_open(ctx, call));
+    if (!(call->header.flags & HEADER_NOTES_MOVES))
+        txn_branch_may_miss_moves(branch->txn);
     txn_lock_late(branch->txn, call->header.late_max);
     result->stop = txn_is_waiting(branch->txn) ? ROWS_WAIT : ROWS_DONE;
     do {
-        result->applied_bytes = call->header.ops.len - ops.rest.len;
+        branch->applied_bytes = result->applied_bytes = call->header.ops.len - ops.rest.len;
         TRY(apply(ctx, call, &ops, result));
     } while (ops.rest.len && result->stop == ROWS_DONE);
+    if (result->stop == ROWS_WAIT && branch_is_on_foreign_loop(branch))
+        return STATUS_TO_POOL;
+    branch->applied_bytes = call->header.ops.len;
 done:
     return st;
 }
@@ -479,22 +547,41 @@ done:
     return st;
 }
 
-Status branch_serve_prepare(Ctx *ctx, Served *call)
+/* `least_ts` 0: it must be prepared in the set's own log. */
+static Status prepare(Ctx *ctx, Served *call, TxnName name, Timestamp least_ts)
 {
     Status st = OK;
-    TxnName name = txn_name_decode(&call->body);
     Txn *txn = call->branch->txn;
     Timestamp bound_ts;
 
-    call->body.bad |= txn_name_anchor(name) >= call->participant->set; /* SHARD-10 */
+    call->body.bad |= txn_name_anchor(name) == call->participant->set;
     TRY(validate(ctx, call));
     TRY(txn_branch_promise(ctx, txn));
     call->branch->txn = NULL;
-    st = prepares_add(ctx, call->participant, name, txn, &bound_ts);
+    if (least_ts && promise_fits(call->scope, txn_branch_writes(txn))) {
+        st = promises_add(ctx, call, name, txn, least_ts);
+    } else {
+        st = prepares_add(ctx, call->participant, name, txn, &bound_ts);
+        bytes_put_u64(call->reply, bound_ts);
+    }
     branch_reset(call->branch);
-    bytes_put_u64(call->reply, bound_ts);
 done:
     return st;
+}
+
+Status branch_serve_prepare(Ctx *ctx, Served *call)
+{
+    return prepare(ctx, call, txn_name_decode(&call->body), 0);
+}
+
+Status branch_serve_promise(Ctx *ctx, Served *call)
+{
+    TxnName name = txn_name_decode(&call->body);
+
+    call->body.bad |= !set_id_is_valid(txn_name_anchor(name));
+    if (shard_on_event_loop() && (call->body.bad || promise_would_block(call, name)))
+        return shard_to_pool(ctx);
+    return prepare(ctx, call, name, bytes_take_u64(&call->body));
 }
 
 Status branch_serve_end(Ctx *ctx UNUSED, Served *call)

@@ -22,15 +22,13 @@ done:
 
 Status checkpoint_serve_cut(Ctx *ctx, Served *call)
 {
-    /* Every prepared transaction deletes rows here. */
-    static const KeyPlace all_prepares = {.relation = RELATION_SHARD_PREPARES};
     Status st = OK;
     Storage *storage = call->participant->node->storage;
     BackupSource *source = call->branch->backup;
 
     if (!source || call->header.read_ts < source->manifest.checkpoint.end_ts)
         return storage_leader_changed(ctx);
-    TRY(participant_await_reads(ctx, call->participant, call->header.read_ts, &all_prepares, 1));
+    TRY(participant_await_reads(ctx, call->participant, call->header.read_ts, &(KeyPlace){0}, 1));
     TRY(storage_wait_durable(ctx, storage, storage_installed_ts(storage)));
     TRY(backup_source_extend(ctx, call->branch->backup_scope, source, call->header.read_ts));
     backup_manifest_encode(call->reply, &source->manifest);

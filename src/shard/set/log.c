@@ -45,8 +45,6 @@ static Status put_commit(Ctx *ctx, Branch *branch, Timestamp ts, StrBuf *out)
 
 Status log_serve(Ctx *ctx, Served *call)
 {
-    /* Every prepared transaction deletes rows here. */
-    static const KeyPlace all_prepares = {.relation = RELATION_SHARD_PREPARES};
     Status st = OK;
     Branch *branch = call->branch;
     Storage *storage = call->participant->node->storage;
@@ -54,7 +52,7 @@ Status log_serve(Ctx *ctx, Served *call)
 
     TRY(call_check(ctx, &call->body));
     ctx->cancel = &call->participant->is_stopping;
-    TRY(participant_await_reads(ctx, call->participant, through_ts, &all_prepares, 1));
+    TRY(participant_await_reads(ctx, call->participant, through_ts, &(KeyPlace){0}, 1));
     if (storage_synced_ts(storage) < through_ts) {
         TRY(storage_wait_durable(ctx, storage, storage_installed_ts(storage)));
         TRY(checkpoint_sync_log(ctx, storage));

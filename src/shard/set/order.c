@@ -48,9 +48,16 @@ OrderEntry *order_ready(const CommitOrder *order)
     return first && first->outcome == OUTCOME_COMMITTED ? first : NULL;
 }
 
+/* It never delays a commit that is decided already. */
 static Timestamp next_bound(const CommitOrder *order)
 {
-    return MAX(order->last_ts, order->read_ts) + ORDER_ROOM;
+    Timestamp ts = MAX(order->last_ts, order->read_ts);
+
+    for (const OrderEntry *entry = order->entries; entry; entry = entry->next) {
+        if (entry->outcome == OUTCOME_COMMITTED)
+            ts = MAX(ts, entry->ts);
+    }
+    return ts + ORDER_ROOM;
 }
 
 void order_add(CommitOrder *order, OrderEntry *entry, bool is_inherited)

@@ -38,6 +38,12 @@ static inline uint32_t txn_name_anchor(TxnName name)
     return (uint32_t)(__builtin_bswap64(name.parts[0]) >> 56);
 }
 
+/* Of the group that decides. */
+static inline uint64_t txn_name_term(TxnName name)
+{
+    return __builtin_bswap64(name.parts[0]) << 8 >> 8;
+}
+
 static inline bool txn_name_is_before(TxnName a, TxnName b)
 {
     return memcmp(&a, &b, sizeof a) < 0;

@@ -101,7 +101,7 @@ Status outboxes_serve_pull(Ctx *ctx, Served *call)
 Status outboxes_pull(Ctx *ctx, ShardService *service, const ChunkAddress *chunk,
                      const _Atomic bool *is_wanted, StrBuf *out)
 {
-    if (chunk->node == shard_home_view(service).self)
+    if (chunk->node == shard_own_id(service))
         return read_chunk(ctx, service->outboxes, chunk, out);
     Call call = {.service = service, .active = is_wanted};
     StrBuf *request = call_begin(&call, CALL_PULL);

@@ -3,7 +3,7 @@
 // Writes to a set's log, one at a time and in timestamp order, and the waits of readers. Whoever is
 // blocked by a prepared transaction does the work: it installs those that have committed, and asks
 // the coordinator to decide or postpone the open ones.
-#include "shard/set/participant.h"
+#include "shard/set/promises.h"
 #include "storage/replica/replica.h"
 #include "storage/sharded/shard_storage.h"
 #include "storage/write/load.h"
@@ -13,6 +13,7 @@
 void participant_init(Participant *self, ShardService *service)
 {
     self->service = service;
+    mutex_init(&self->listing_mutex);
     mutex_init(&self->mutex);
     condition_init(&self->changed);
     condition_init(&self->stopped);
@@ -23,6 +24,7 @@ void participant_free(Participant *self)
     condition_free(&self->stopped);
     condition_free(&self->changed);
     mutex_free(&self->mutex);
+    mutex_free(&self->listing_mutex);
 }
 
 Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node)
@@ -35,7 +37,7 @@ Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node
     self->order = (CommitOrder){.last_ts = storage_installed_ts(node->storage)};
     self->met_ts = self->order.last_ts;
     self->recent_count = 0;
-    self->is_stopping = false;
+    self->is_stopping = self->is_recovering = false;
     self->synced_term = 0;
     self->is_serving = self->is_reader;
     if (self->is_reader)
@@ -46,6 +48,8 @@ Status participant_start(Ctx *ctx, Participant *self, Cluster *group, Node *node
     self->outcomes_after_ts = self->order.last_ts;
     memset(self->outcomes, 0, sizeof self->outcomes);
     TRY(prepares_restore(ctx, self));
+    TRY(promises_load(ctx, self));
+    TRY(commit_log_load(ctx, self));
     txn_manager_begin_term(node->txns);
     self->is_serving = true;
     TRY(thread_start(ctx, &self->resolver, "shard-resolver", prepares_resolver_main, self));
@@ -59,8 +63,10 @@ void participant_stop(Participant *self)
     mutex_lock(&self->mutex);
     self->is_serving = false;
     self->is_stopping = true;
-    condition_broadcast(&self->changed);
+    turns_wake_locked(self);
     condition_broadcast(&self->stopped);
+    for (Branch *branch = self->branches; branch; branch = branch->next)
+        branch_wake(branch);
     while (self->calls)
         condition_wait(&self->changed, &self->mutex);
     mutex_unlock(&self->mutex);
@@ -112,18 +118,21 @@ static Status install_locked(Ctx *ctx, Participant *self, Prepare *prepare)
 {
     WriteSet *writes = txn_branch_writes(prepare->txn);
 
+    if (prepare->promised_in && promises_note_installed(ctx, writes, prepare->entry.ts) != OK)
+        return ctx->error.status;
     if (self->order.is_refounded)
         prepare->entry.ts = MAX(prepare->entry.ts, self->order.last_ts + 1);
     if (writeset_has_relation(writes, RELATION_SHARD_OUTCOMES))
         anchor_note_locked(self, NULL, prepare->entry.ts);
     Status st = txn_branch_decide(ctx, prepare->txn, prepare->entry.ts);
     ASSERT(st == OK); /* TXN-4: it has a promise */
-    /* Lazily: its prepare and its record are durable already. */
+    /* Lazily: its record is durable already, and so are its writes, there or in its prepare. */
     st = write_locked(ctx, self, writes, prepare->entry.ts, true, true);
 
     if (st == OK) {
         order_remove(&self->order, &prepare->entry);
         prepare_free(prepare);
+        turns_wake_locked(self);
     }
     return st;
 }
@@ -137,6 +146,14 @@ static bool has_open_blocker(const CommitOrder *order, Timestamp ts)
     return entry != NULL;
 }
 
+static bool installs_at_once(const Participant *self, const OrderEntry *ready)
+{
+    const Prepare *prepare = (const Prepare *)ready;
+
+    return prepare && prepare->promised_in &&
+           !storage_commit_blocks(self->node->storage, txn_branch_writes(prepare->txn));
+}
+
 Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int64_t *deadline_ns)
 {
     OrderEntry *ready = self->is_writing ? NULL : order_ready(&self->order);
@@ -144,7 +161,8 @@ Status participant_advance_locked(Ctx *ctx, Participant *self, Timestamp ts, int
 
     if (!self->is_serving)
         return storage_leader_changed(ctx);
-    if (shard_on_event_loop() && (!self->is_writing || self->writes_much))
+    if (shard_on_event_loop() &&
+        (self->is_writing ? self->writes_much : !installs_at_once(self, ready)))
         return shard_to_pool(ctx);
     if (!self->is_writing || self->writes_much)
         shard_note_wait();
@@ -195,6 +213,44 @@ Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const Commi
     return st;
 }
 
+static Status await_own(Ctx *ctx, Participant *self, Timestamp ts)
+{
+    shard_note_wait();
+    if (storage_wait_durable(ctx, self->node->storage, ts) == OK)
+        return OK;
+    error_clear(ctx);
+    return storage_leader_changed(ctx);
+}
+
+Status participant_write_durably(Ctx *ctx, Participant *self, WriteSet *set)
+{
+    Timestamp ts;
+    Status st = participant_write(ctx, self, set, NULL, &ts);
+
+    return st == OK ? await_own(ctx, self, ts) : st;
+}
+
+Status participant_install(Ctx *ctx, Participant *self, WriteSet *set, Timestamp ts)
+{
+    Status st = OK;
+    int64_t deadline_ns = 0;
+
+    mutex_lock(&self->mutex);
+    for (;;) {
+        if (self->order.is_refounded)
+            ts = MAX(ts, self->order.last_ts + 1);
+        if (!self->is_writing && !order_blocker(&self->order, NULL, ts))
+            break;
+        TRY(participant_advance_locked(ctx, self, ts, &deadline_ns));
+    }
+    /* SHARD-28. Only the repair of a commit log can show an installed commit at a later time. */
+    if (ts > self->order.last_ts)
+        st = write_locked(ctx, self, set, ts, true, true);
+done:
+    mutex_unlock(&self->mutex);
+    return st;
+}
+
 Status participant_commit(Ctx *ctx, Participant *self, Txn *txn, const CommitWindow *window,
                           const TxnName *recorded, Timestamp *out)
 {
@@ -204,6 +260,8 @@ Status participant_commit(Ctx *ctx, Participant *self, Txn *txn, const CommitWin
     TRY(await_turn_locked(ctx, self, window, out));
     if (*out == 0)
         goto done;
+    if (recorded && !commit_log_admits_locked(self, txn_branch_writes(txn)))
+        TRY(storage_leader_changed(ctx));
     TRY(txn_branch_decide(ctx, txn, *out));
     TRY(write_in_turn_locked(ctx, self, txn_branch_writes(txn), *out, true));
     if (recorded)
@@ -254,6 +312,24 @@ static Timestamp recent_through_locked(const Participant *self, Timestamp ts)
     return 0;
 }
 
+static Timestamp recent_through(Participant *self, Timestamp ts)
+{
+    mutex_lock(&self->mutex);
+    Timestamp needed_ts = recent_through_locked(self, ts);
+    mutex_unlock(&self->mutex);
+    return needed_ts;
+}
+
+bool participant_is_durable(Participant *self, Timestamp ts)
+{
+    return recent_through(self, ts) <= storage_durable_ts(self->node->storage);
+}
+
+Status participant_await_durable(Ctx *ctx, Participant *self, Timestamp ts)
+{
+    return participant_is_durable(self, ts) ? OK : await_own(ctx, self, recent_through(self, ts));
+}
+
 static Status await_order(Ctx *ctx, Participant *self, Timestamp ts, const KeyPlace *places,
                           uint32_t count, Timestamp *needed_ts)
 {
@@ -299,11 +375,7 @@ Status participant_await_reads(Ctx *ctx, Participant *self, Timestamp ts, const 
         return OK;
     if (shard_on_event_loop())
         return shard_to_pool(ctx);
-    shard_note_wait();
-    if (storage_wait_durable(ctx, storage, needed_ts) == OK)
-        return OK;
-    error_clear(ctx);
-    st = storage_leader_changed(ctx);
+    st = await_own(ctx, self, needed_ts);
 done:
     return st;
 }

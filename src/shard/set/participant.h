@@ -23,7 +23,16 @@ typedef struct Prepare {
     Txn *txn;            /* NULL: only some of its rows were logged */
     uint32_t rows_count; /* in RELATION_SHARD_PREPARES */
     int64_t since_ns;
+    struct Participant *promised_in; /* NULL: it is no promise (promises.h) */
 } Prepare;
+
+/* What a set knows of its row about a commit log. */
+typedef struct Listing {
+    bool exists;    /* or may */
+    bool is_usable; /* this leader has made it durable, and is not deleting it */
+    uint32_t log_incarnation, own_incarnation;
+    int64_t used_ns;
+} Listing;
 
 /* The prepared transaction whose writes go to the replicas ahead of its commit. */
 typedef struct Stage {
@@ -51,11 +60,16 @@ typedef struct Participant {
     struct Participant *leader;
     Thread resolver;
 
+    Mutex listing_mutex; /* taken before `mutex`, and held while a listing or a fence is written */
     Mutex mutex;
     Condition changed, stopped;
+    bool is_recovering; /* it takes no calls yet */
+    Listing listings[SETS_MAX];
+    uint64_t fences[SETS_MAX]; /* as a commit log: the least term of each set's promises */
     uint32_t calls;
     Branch *branches;
     uint32_t watches_count; /* of those */
+    uint32_t turns_count;   /* of those, with TURN_AWAITED */
     CommitOrder order;
     bool is_writing, is_pushing;
     uint32_t held_asked;     /* how many held transactions the next question skips */
@@ -89,14 +103,21 @@ struct Branch {
     int32_t pid;
     uint64_t owner;
     bool is_in_call;
-    bool is_local;         /* its coordinator is this node */
+    bool is_local; /* its coordinator is this node */
+    /* A decision on an event loop waits for earlier promises without a thread. The participant's
+       mutex guards these; the caller gives the waker, which is called once for each wait. */
+    _Atomic enum { TURN_NOT_AWAITED, TURN_AWAITED, TURN_HAS_COME } turn;
+    TxnName awaited;
+    TxnWaker waker;
+    size_t applied_bytes;  /* of the operations in a request that an event loop has given up */
     DurableWaiter *waiter; /* of a commit on an event loop; see txn_offer_waiter */
     Txn *txn;
+    Timestamp met_ts;        /* the participant's, after its last call */
     _Atomic uint64_t number; /* 0 until its first operation */
     StrBuf savepoints;       /* TxnSavepoint, by mark */
-    Mutex mutex;             /* guards the four below; the first two are for lock waits */
+    Mutex mutex;             /* guards the five below; the first three are for lock waits */
     Condition granted;
-    bool is_granted;
+    bool is_granted, is_woken;
     WriteSet *lent_writes; /* see lent_writes.c; may be NULL */
     uint64_t lent_id;
     struct Watch *watch;
@@ -107,6 +128,12 @@ struct Branch {
     uint64_t log_records; /* of its next commit, that have been sent */
 };
 
+/* An event loop is serving another node's call, which a thread resumes after STATUS_TO_POOL. */
+static inline bool branch_is_on_foreign_loop(const Branch *branch)
+{
+    return !branch->is_local && shard_on_event_loop();
+}
+
 /* participant.c */
 void participant_init(Participant *self, ShardService *service);
 void participant_free(Participant *self);
@@ -116,7 +143,15 @@ void participant_stop(Participant *self);
 /* Logs the set as its turn comes; see order_next_ts. Does not wait until it is durable. */
 Status participant_write(Ctx *ctx, Participant *self, WriteSet *set, const CommitWindow *window,
                          Timestamp *out);
-/* The same for a validated branch. `recorded`: the commit record that it has, or NULL. */
+/* For rows that readers do not see. Returns when they are durable. */
+Status participant_write_durably(Ctx *ctx, Participant *self, WriteSet *set);
+/* Logs a commit that a commit log has recorded at `ts`, after the prepared ones below that. */
+Status participant_install(Ctx *ctx, Participant *self, WriteSet *set, Timestamp ts);
+/* Waits until the one-phase commits up to `ts` are durable. */
+Status participant_await_durable(Ctx *ctx, Participant *self, Timestamp ts);
+bool participant_is_durable(Participant *self, Timestamp ts);
+/* As participant_write, for a validated branch. `recorded`: the commit record that it has, or NULL.
+ */
 Status participant_commit(Ctx *ctx, Participant *self, Txn *txn, const CommitWindow *window,
                           const TxnName *recorded, Timestamp *out);
 /* Whether a transaction that writes into the places may yet be installed at or below `ts`. */
@@ -142,7 +177,16 @@ Status prepares_restore(Ctx *ctx, Participant *self);
 /* Takes the validated transaction over, also on failure. */
 Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timestamp *bound_ts);
 void prepares_resolver_main(void *participant);
+Prepare *prepare_new(TxnName name, Txn *txn);
 void prepare_free(Prepare *prepare);
+
+/* turns.c */
+/* The order has changed. Wakes the threads that wait for that, and the decisions whose turn it is.
+ */
+void turns_wake_locked(Participant *self);
+/* The branch's decision waits until its prepared transaction can be installed, or has been. */
+void turns_await_locked(Participant *self, Branch *branch, TxnName name);
+void turns_leave_locked(Participant *self, Branch *branch);
 
 /* stage.c */
 /* Such writes should be prepared, even if no other set takes part. */
@@ -175,6 +219,8 @@ void branch_free(Branch *branch);
 /* Around a call to a set. */
 Status branch_enter(Ctx *ctx, Served *call);
 void branch_leave(Served *call, bool aborts);
+/* Its lock wait, or else its next one, ends early with ROWS_WAIT. Any thread. */
+void branch_wake(Branch *branch);
 /* Aborts whatever it holds, but for its watch. */
 void branch_reset(Branch *branch);
 Status branch_apply_queued(Ctx *ctx, Served *call);

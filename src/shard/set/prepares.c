@@ -5,7 +5,8 @@
 // are one commit (SHARD-4). The resolver thread finishes those that their coordinator has left.
 #include "exec/pool.h"
 #include "node/piece.h"
-#include "shard/set/participant.h"
+#include "shard/set/promises.h"
+#include "shard/set/replicas.h"
 #include "storage/write/load_image.h"
 
 #define FORMAT               1u
@@ -13,6 +14,7 @@
 /* Other commits queue behind at most so many rows. */
 #define UNCONFIRMED_ROWS_MAX 4u
 #define RESOLVE_NS           (100 * SHARD_MS_NS)
+#define PROMISE_GRACE_NS     (25 * SHARD_MS_NS)
 #define COLLECT_ROUNDS       10u
 
 typedef struct RowKey {
@@ -24,10 +26,12 @@ void prepare_free(Prepare *prepare)
 {
     if (prepare->txn)
         txn_abort(prepare->txn);
+    if (prepare->promised_in)
+        prepare->promised_in->transactions--;
     mem_free(prepare);
 }
 
-static Prepare *prepare_new(TxnName name, Txn *txn)
+Prepare *prepare_new(TxnName name, Txn *txn)
 {
     Prepare *prepare = mem_alloc(sizeof *prepare);
 
@@ -143,6 +147,8 @@ Status prepares_add(Ctx *ctx, Participant *self, TxnName name, Txn *txn, Timesta
     prepare->since_ns = clock_mono_ns();
     order_add(&self->order, &prepare->entry, false);
     *bound_ts = prepare->entry.ts;
+    if (st == OK && !commit_log_admits_locked(self, txn_branch_writes(txn)))
+        st = storage_leader_changed(ctx);
     if (st != OK)
         order_learn(&self->order, name, OUTCOME_ABORTED, 0);
     mutex_unlock(&self->mutex);
@@ -233,10 +239,17 @@ Status prepares_restore(Ctx *ctx, Participant *self)
 /* Its locks stay until its rows are deleted, or a new leader could find two holders. */
 static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
 {
-    WriteSet *set = writeset_new();
     Timestamp ts;
 
+    if (!prepare->promised_in && shard_on_event_loop())
+        return shard_to_pool(ctx);
     order_remove(&self->order, &prepare->entry);
+    if (prepare->promised_in) {
+        prepare_free(prepare);
+        turns_wake_locked(self);
+        return OK;
+    }
+    WriteSet *set = writeset_new();
     if (prepare->txn && self->stage.writes == txn_branch_writes(prepare->txn))
         stage_clear_locked(self);
     mutex_unlock(&self->mutex);
@@ -251,6 +264,7 @@ static Status discard_locked(Ctx *ctx, Participant *self, Prepare *prepare)
         order_add(&self->order, &prepare->entry, false);
         prepare->entry.outcome = OUTCOME_ABORTED;
     }
+    turns_wake_locked(self);
     return st;
 }
 
@@ -259,16 +273,44 @@ static bool is_decided(const OrderEntry *entry)
     return entry->outcome == OUTCOME_COMMITTED || entry->outcome == OUTCOME_ABORTED;
 }
 
-static Status finish_locked(Ctx *ctx, Participant *self, TxnName name)
+/* Promises that were made before a commit are usually decided just after it, so waiting for them
+   costs less than a push. Until when; 0: a push or an installation is due. */
+static int64_t grace_until_locked(const Participant *self, Timestamp ts)
+{
+    int64_t due_ns = INT64_MAX;
+
+    for (const OrderEntry *entry = NULL; (entry = order_blocker(&self->order, entry, ts));) {
+        const Prepare *prepare = (const Prepare *)entry;
+
+        if (entry->outcome == OUTCOME_OPEN)
+            due_ns = MIN(due_ns, prepare->promised_in ? prepare->since_ns + PROMISE_GRACE_NS : 0);
+    }
+    bool waits = due_ns != INT64_MAX && due_ns > clock_mono_ns() && !order_ready(&self->order) &&
+                 self->is_serving;
+    return waits ? due_ns : 0;
+}
+
+/* `branch` is the caller's, and is needed only on an event loop. */
+static Status finish_locked(Ctx *ctx, Participant *self, Branch *branch, TxnName name)
 {
     Status st = OK;
     int64_t deadline_ns = 0;
     OrderEntry *entry;
 
-    while (st == OK && (entry = order_find(&self->order, name)) != NULL && is_decided(entry))
-        st = entry->outcome == OUTCOME_ABORTED
-                 ? discard_locked(ctx, self, (Prepare *)entry)
-                 : participant_advance_locked(ctx, self, entry->ts, &deadline_ns);
+    while (st == OK && (entry = order_find(&self->order, name)) != NULL && is_decided(entry)) {
+        int64_t until_ns = grace_until_locked(self, entry->ts);
+
+        if (entry->outcome == OUTCOME_ABORTED) {
+            st = discard_locked(ctx, self, (Prepare *)entry);
+        } else if (!until_ns) {
+            st = participant_advance_locked(ctx, self, entry->ts, &deadline_ns);
+        } else if (shard_on_event_loop()) {
+            turns_await_locked(self, branch, name);
+            st = shard_to_pool(ctx);
+        } else {
+            condition_wait_until(&self->changed, &self->mutex, until_ns);
+        }
+    }
     return st;
 }
 
@@ -280,9 +322,16 @@ Status prepares_serve_decide(Ctx *ctx, Served *call)
     Timestamp ts = bytes_take_u64(&call->body);
     Timestamp after_ts = ts ? bytes_take_u64(&call->body) : TIMESTAMP_MAX;
 
+    if (call->branch->turn != TURN_NOT_AWAITED) {
+        mutex_lock(&self->mutex);
+        turns_leave_locked(self, call->branch);
+        mutex_unlock(&self->mutex);
+    }
     TRY(call_check(ctx, &call->body));
     if (shard_failpoint_is_set(self->service, "decisions-lost"))
         return storage_leader_changed(ctx);
+    if (shard_on_event_loop() && shard_failpoint_is_set(self->service, "decision-installed"))
+        return shard_to_pool(ctx);
     mutex_lock(&self->mutex);
     order_learn(&self->order, name, ts ? OUTCOME_COMMITTED : OUTCOME_ABORTED, ts);
     while (call->body.rest.len && !call->body.bad) {
@@ -294,9 +343,11 @@ Status prepares_serve_decide(Ctx *ctx, Served *call)
     }
     if (!call->body.bad)
         order_learn_rest(&self->order, txn_name_anchor(name), after_ts, ts);
-    condition_broadcast(&self->changed);
-    st = finish_locked(ctx, self, name);
+    turns_wake_locked(self);
+    st = finish_locked(ctx, self, call->branch, name);
     mutex_unlock(&self->mutex);
+    if (st == OK && shard_on_event_loop())
+        return cluster_leads_under_lease(cluster_view(self->group)) ? OK : shard_to_pool(ctx);
     shard_failpoint(self->service, "decision-installed", &self->is_serving);
     if (st == OK && !shard_confirm_leadership(self->service, self->group))
         st = storage_leader_changed(ctx);
@@ -348,7 +399,7 @@ static Status resolve_locked(Ctx *ctx, Participant *self)
             entry = entry->next;
             continue;
         }
-        TRY(finish_locked(ctx, self, entry->name));
+        TRY(finish_locked(ctx, self, NULL, entry->name));
         entry = self->order.entries;
     }
 done:
@@ -359,7 +410,8 @@ done:
  */
 static Status tick_locked(Ctx *ctx, Participant *self)
 {
-    CommitWindow window = {.floor_ts = self->service->tick_ts - 1, .limit_ts = TIMESTAMP_MAX};
+    Timestamp tick_ts = replicas_tick_ts(self->service->replicas, self->set);
+    CommitWindow window = {.floor_ts = tick_ts - 1, .limit_ts = TIMESTAMP_MAX};
     Timestamp ts;
 
     if (self->order.last_ts >= window.floor_ts + 1 ||
@@ -374,6 +426,17 @@ static Status tick_locked(Ctx *ctx, Participant *self)
     return st;
 }
 
+static Status collect_locked(Ctx *ctx, Participant *self, TxnName *collected)
+{
+    Status st = anchor_collect_locked(ctx, self, collected);
+
+    mutex_unlock(&self->mutex);
+    if (st == OK)
+        st = promises_unlist_idle(ctx, self);
+    mutex_lock(&self->mutex);
+    return st;
+}
+
 void prepares_resolver_main(void *participant)
 {
     Participant *self = participant;
@@ -381,13 +444,15 @@ void prepares_resolver_main(void *participant)
     Ctx ctx;
 
     ctx_init(&ctx);
+    if (self->is_recovering)
+        promises_recover(self);
     mutex_lock(&self->mutex);
     for (uint64_t round = 1; self->is_serving; round++) {
         unstage_held_locked(self);
         if (round % COLLECT_ROUNDS == 0 && !self->is_pushing)
             push_held_locked(self);
         if (resolve_locked(&ctx, self) != OK ||
-            (round % COLLECT_ROUNDS == 0 && anchor_collect_locked(&ctx, self, &collected) != OK) ||
+            (round % COLLECT_ROUNDS == 0 && collect_locked(&ctx, self, &collected) != OK) ||
             tick_locked(&ctx, self) != OK)
             error_clear(&ctx); /* the next round tries again */
         if (self->is_serving)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asks the home leader or an anchor about the prepared transactions that block a set. An anchor
-// that does not answer is asked through the home leader, which every set's leader can reach.
+// Asks the home leader and the anchors, all at once, about the prepared transactions that block a
+// set. An anchor that does not answer is asked through the home leader, which every set's leader
+// can reach.
 #include "os/clock.h"
 #include "shard/coord/coordinator.h"
 #include "shard/set/participant.h"
@@ -11,52 +12,67 @@
 #define NAMES_MAX  256u
 
 typedef struct Push {
+    struct Push *next;
     Participant *participant;
     SetId anchor; /* 0: the home group */
     Timestamp ts, seen_ts;
     uint32_t count;
     TxnName names[NAMES_MAX];
     Call call;
+    bool is_direct; /* the call goes to the anchor's leader */
+    bool is_answered;
 } Push;
 
-static bool send_names(Push *push, NodeId to)
+static void send_names(Push *push, NodeId to)
 {
-    Ctx ctx;
-
-    ctx_init(&ctx);
     bytes_put_u64(&push->call.request, push->ts);
     if (!push->anchor)
         bytes_put_u64(&push->call.request, push->seen_ts);
     strbuf_append(&push->call.request, push->names, push->count * sizeof *push->names);
     push->call.deadline_ns = clock_mono_ns() + PUSH_NS;
     call_send(&push->call, to);
-    bool is_answered = call_receive(&ctx, &push->call) == CALL_OK;
-    ctx_free(&ctx);
-    return is_answered;
 }
 
-static bool ask_anchor(Push *push)
+static void send_to_home(Push *push)
+{
+    StrBuf *request = call_begin(&push->call, push->anchor ? CALL_RELAY_PUSH : CALL_PUSH);
+
+    if (push->anchor)
+        bytes_put_u32(request, push->anchor);
+    send_names(push, shard_home_view(push->participant->service).leader);
+}
+
+static void send_push(Push *push)
+{
+    const Participant *self = push->participant;
+    NodeId leader = push->anchor ? self->service->set_leaders[push->anchor] : 0;
+
+    push->is_direct =
+        leader && (leader != self->silent_node || clock_mono_ns() > self->silent_until_ns);
+    if (!push->is_direct) {
+        send_to_home(push);
+        return;
+    }
+    set_header_encode(call_begin(&push->call, CALL_PUSH_ANCHOR),
+                      &(SetHeader){.set = push->anchor,
+                                   .incarnation = self->service->incarnations[push->anchor]});
+    send_names(push, leader);
+}
+
+static void receive_answers(Push *push)
 {
     Participant *self = push->participant;
-    NodeId leader = self->service->set_leaders[push->anchor];
+    Ctx ctx;
 
-    if (leader && (leader != self->silent_node || clock_mono_ns() > self->silent_until_ns)) {
-        set_header_encode(call_begin(&push->call, CALL_PUSH_ANCHOR),
-                          &(SetHeader){.set = push->anchor,
-                                       .incarnation = self->service->incarnations[push->anchor]});
-        if (send_names(push, leader))
-            return true;
-        self->silent_node = leader;
+    ctx_init(&ctx);
+    push->is_answered = call_receive(&ctx, &push->call) == CALL_OK;
+    if (!push->is_answered && push->is_direct) {
+        self->silent_node = push->call.node;
         self->silent_until_ns = clock_mono_ns() + RELAYED_NS;
+        send_to_home(push);
+        push->is_answered = call_receive(&ctx, &push->call) == CALL_OK;
     }
-    bytes_put_u32(call_begin(&push->call, CALL_RELAY_PUSH), push->anchor);
-    return send_names(push, shard_home_view(self->service).leader);
-}
-
-static bool ask_home(Push *push)
-{
-    call_begin(&push->call, CALL_PUSH);
-    return send_names(push, shard_home_view(push->participant->service).leader);
+    ctx_free(&ctx);
 }
 
 static void take_answers_locked(Push *push)
@@ -78,75 +94,83 @@ static void take_answers_locked(Push *push)
         if (!reply->bad && outcome <= OUTCOME_HELD)
             order_learn(&self->order, push->names[i], outcome, ts);
     }
-    condition_broadcast(&self->changed);
+    turns_wake_locked(self);
 }
 
-/* Of the open entry with the least bound, so that every anchor gets its turn. */
-static SetId first_anchor(const CommitOrder *order, Timestamp ts)
+/* The list's push to the anchor, which is added if there is none. */
+static Push *find_push(Participant *self, Push **list, SetId anchor, Timestamp ts)
 {
-    const OrderEntry *first = NULL;
-
-    for (const OrderEntry *entry = NULL; (entry = order_blocker(order, entry, ts)) != NULL;) {
-        if (entry->outcome == OUTCOME_OPEN && (!first || entry->ts < first->ts))
-            first = entry;
+    while (*list && (*list)->anchor != anchor)
+        list = &(*list)->next;
+    if (!*list) {
+        ASSERT(anchor != self->set);
+        *list = mem_alloc(sizeof **list);
+        **list = (Push){.participant = self,
+                        .anchor = anchor,
+                        .ts = ts,
+                        .seen_ts = MAX(self->order.last_ts, self->order.read_ts),
+                        .call = {.service = self->service, .active = &self->is_serving}};
     }
-    return first ? txn_name_anchor(first->name) : 0;
-}
-
-static Push push_new(Participant *self, SetId anchor, Timestamp ts)
-{
-    return (Push){.participant = self,
-                  .anchor = anchor,
-                  .ts = ts,
-                  .seen_ts = MAX(self->order.last_ts, self->order.read_ts),
-                  .call = {.service = self->service, .active = &self->is_serving}};
+    return *list;
 }
 
 static void add_name(Push *push, OrderEntry *entry)
 {
+    if (push->count == NAMES_MAX)
+        return;
     entry->is_resumed = false;
     push->names[push->count++] = entry->name;
 }
 
-static bool ask_locked(Push *push)
+/* Frees the list. True if all have answered. */
+static bool ask_locked(Participant *self, Push *list)
 {
-    Participant *self = push->participant;
+    bool are_answered = true;
 
-    ASSERT(!self->is_pushing && push->anchor < self->set); /* SHARD-10 */
+    ASSERT(!self->is_pushing);
     self->is_pushing = true;
     mutex_unlock(&self->mutex);
-    bool is_answered = push->anchor ? ask_anchor(push) : ask_home(push);
+    for (Push *push = list; push; push = push->next)
+        send_push(push);
+    for (Push *push = list; push; push = push->next)
+        receive_answers(push);
     mutex_lock(&self->mutex);
     self->is_pushing = false;
-    if (is_answered)
-        take_answers_locked(push);
-    call_close(&push->call);
-    return is_answered;
+    for (Push *push = list, *next; push; push = next) {
+        next = push->next;
+        if (push->is_answered)
+            take_answers_locked(push);
+        are_answered &= push->is_answered;
+        call_close(&push->call);
+        mem_free(push);
+    }
+    return are_answered;
 }
 
 bool push_locked(Participant *self, Timestamp ts)
 {
-    Push push = push_new(self, first_anchor(&self->order, ts), ts);
+    Push *list = NULL;
 
-    for (OrderEntry *entry = NULL;
-         push.count < NAMES_MAX && (entry = order_blocker(&self->order, entry, ts)) != NULL;) {
-        if (entry->outcome == OUTCOME_OPEN && txn_name_anchor(entry->name) == push.anchor)
-            add_name(&push, entry);
+    for (OrderEntry *entry = NULL; (entry = order_blocker(&self->order, entry, ts)) != NULL;) {
+        if (entry->outcome == OUTCOME_OPEN)
+            add_name(find_push(self, &list, txn_name_anchor(entry->name), ts), entry);
     }
-    return ask_locked(&push);
+    if (!list) /* for the home leader's term and clock */
+        find_push(self, &list, 0, ts);
+    return ask_locked(self, list);
 }
 
 void push_held_locked(Participant *self)
 {
-    Push push = push_new(self, 0, 0);
+    Push *push = NULL;
     uint32_t seen = 0;
 
-    for (OrderEntry *entry = self->order.entries; entry && push.count < NAMES_MAX;
+    for (OrderEntry *entry = self->order.entries; entry && !(push && push->count == NAMES_MAX);
          entry = entry->next) {
         if (entry->outcome == OUTCOME_HELD && seen++ >= self->held_asked)
-            add_name(&push, entry);
+            add_name(find_push(self, &push, 0, 0), entry);
     }
-    self->held_asked = push.count == NAMES_MAX ? seen : 0;
-    if (push.count)
-        ask_locked(&push);
+    self->held_asked = push && push->count == NAMES_MAX ? seen : 0;
+    if (push)
+        ask_locked(self, push);
 }

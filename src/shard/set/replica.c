@@ -218,8 +218,8 @@ done:
 static void note_failure(Ctx *ctx, Replica *self)
 {
     ShardService *service = self->participant.service;
-    char *message = mem_printf("node %u cannot write its replica of set %u",
-                               shard_home_view(service).self, self->id);
+    char *message =
+        mem_printf("node %u cannot write its replica of set %u", shard_own_id(service), self->id);
 
     if (self->failure != ctx->error.status)
         on_log(self, ctx->error.message);

@@ -31,6 +31,10 @@ typedef struct Replica {
     Status failure;     /* that stopped it, until it has worked again for a while */
     Refounding *refounding;
     uint32_t refounding_for, prepared_for; /* incarnations */
+    /* From the directives, under the mutex of Replicas. */
+    _Atomic bool is_log;
+    _Atomic Timestamp tick_ts;
+    int64_t ticked_ns;
     SetReport report; /* under the mutex of Replicas; no voters: this node does not lead */
 } Replica;
 

@@ -9,6 +9,7 @@
 #include "shard/set/replica.h"
 
 #define ROUND_NS       (100 * SHARD_MS_NS)
+#define LOG_TICK_NS    (2000 * SHARD_MS_NS)
 #define CATCH_UP_POLLS 100u
 
 struct Replicas {
@@ -62,10 +63,13 @@ static void supervisor_main(void *arg)
         if (!self->is_stopping)
             condition_wait_until(&self->directed, &self->mutex, clock_mono_ns() + ROUND_NS);
         stops = self->is_stopping;
+        SetId last = self->wanted.last;
         mutex_unlock(&self->mutex);
-        NodeId node = shard_home_view(self->service).self;
-        for (SetId id = 1; node && id < SETS_MAX; id++)
-            supervise(&ctx, self, &self->all[id], node);
+        NodeId node = shard_own_id(self->service);
+        for (SetId id = 1; node && id < SETS_MAX; id++) {
+            if (id <= last || self->all[id].is_on_disk)
+                supervise(&ctx, self, &self->all[id], node);
+        }
     }
     for (SetId id = 1; id < SETS_MAX; id++)
         replica_stop(&ctx, &self->all[id]);
@@ -86,6 +90,36 @@ static void put_report(StrBuf *out, Replica *replica, SetReport report)
     mutex_unlock(&participant->mutex);
 }
 
+bool replicas_recall_table(Replicas *self, SetTable *table)
+{
+    mutex_lock(&self->mutex);
+    bool has = self->wanted.version == table->version && self->wanted.last == table->last;
+    if (has)
+        *table = self->wanted;
+    mutex_unlock(&self->mutex);
+    return has;
+}
+
+/* Nothing reads a commit log at a snapshot, and a restore does without it. But an object store is
+   complete only as far as all its sets are. */
+static void pass_tick_locked(const Replicas *self, Replica *replica, Timestamp tick_ts)
+{
+    const SetInfo *set = &self->wanted.sets[replica->id];
+    int64_t now_ns = clock_mono_ns();
+
+    replica->is_log = set->policy.is_log;
+    if (replica->is_log && set->phase == SET_READY && !cluster_store(*self->service->home) &&
+        now_ns - replica->ticked_ns < LOG_TICK_NS)
+        return;
+    replica->ticked_ns = now_ns;
+    shard_raise(&replica->tick_ts, tick_ts);
+}
+
+Timestamp replicas_tick_ts(Replicas *self, SetId set)
+{
+    return self->all[set].tick_ts;
+}
+
 void replicas_direct(Replicas *self, const Directive *directive, StrBuf *out)
 {
     const SetTable *table = &directive->table;
@@ -98,7 +132,8 @@ void replicas_direct(Replicas *self, const Directive *directive, StrBuf *out)
             self->all[id].report.is_settled = false;
         condition_signal(&self->directed);
     }
-    for (SetId id = 1; id < SETS_MAX; id++) {
+    for (SetId id = 1; id <= self->wanted.last; id++) {
+        pass_tick_locked(self, &self->all[id], directive->tick_ts);
         if (self->all[id].report.voters.count)
             put_report(out, &self->all[id], self->all[id].report);
     }
@@ -119,7 +154,7 @@ Timestamp replicas_applied_ts(Replicas *self)
     Timestamp least = TIMESTAMP_MAX;
 
     for (SetId id = 1; id < SETS_MAX; id++) {
-        Timestamp ts = applied_ts(&self->all[id].reader);
+        Timestamp ts = self->all[id].is_log ? 0 : applied_ts(&self->all[id].reader);
         least = ts ? MIN(least, ts) : least;
     }
     return least;
@@ -180,7 +215,7 @@ void replicas_note_archive(ShardService *service, SetId set, Node *leading)
         notes_clear(service->notes, PROBLEM_ARCHIVE_FAILING, set);
         return;
     }
-    NodeId node = shard_home_view(service).self;
+    NodeId node = shard_own_id(service);
     char *message = set ? mem_printf("node %u cannot %s the log of set %u", node, action, set)
                         : mem_printf("node %u cannot %s the log", node, action);
     notes_put(service->notes, (Note){PROBLEM_ARCHIVE_FAILING, set, message, error});

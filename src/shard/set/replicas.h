@@ -22,9 +22,13 @@ struct Participant *replicas_participant(Replicas *self, const SetHeader *header
 bool replicas_is_outdated(Replicas *self, const SetHeader *header);
 /* Notes whether the archive of a group fails. `leading` is its database if this node leads it. */
 void replicas_note_archive(ShardService *service, SetId set, Node *leading);
+/* Completes a table of which only `version` and `last` are set. False: this node lacks that one. */
+bool replicas_recall_table(Replicas *self, SetTable *table);
 /* Appends the reports of the sets that this node leads. */
 void replicas_direct(Replicas *self, const Directive *directive, StrBuf *out);
-/* What all of this node's replicas have applied. */
+/* The set should log a record at or above it. */
+Timestamp replicas_tick_ts(Replicas *self, SetId set);
+/* What all of this node's replicas of shards have applied. */
 Timestamp replicas_applied_ts(Replicas *self);
 
 /* steer.c: at the set's leader, starts the next change towards `wanted`. The `avoided` nodes should

@@ -70,10 +70,15 @@ Status upkeep_serve_leftovers(Ctx *ctx, Served *call)
                       &has_leftovers));
     mutex_lock(&self->mutex);
     for (const Branch *branch = self->branches; branch; branch = branch->next)
-        has_leftovers |= branch != call->branch && (branch->is_in_call || branch->backup);
+        has_leftovers |=
+            branch != call->branch && (branch->is_in_call || branch->backup || branch->number);
     bytes_put_u8(call->reply, has_leftovers);
     for (const OrderEntry *entry = self->order.entries; entry; entry = entry->next)
         bytes_put_u8(call->reply, (uint8_t)txn_name_anchor(entry->name));
+    for (SetId log = 1; log < SETS_MAX; log++) {
+        if (self->listings[log].exists)
+            bytes_put_u8(call->reply, (uint8_t)log);
+    }
     mutex_unlock(&self->mutex);
 done:
     return st;

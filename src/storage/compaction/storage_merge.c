@@ -520,6 +520,17 @@ static bool join_files_locked(Storage *storage, uint64_t *seen_count)
     return true;
 }
 
+/* False: nothing is due. REQUIRES(structure_mutex), left meanwhile. */
+static bool review_seeks_locked(Storage *storage)
+{
+    if (!storage->wos || !wos_has_seeks_to_review(storage->wos))
+        return false;
+    mutex_unlock(&storage->structure_mutex);
+    wos_review_seeks(storage->wos);
+    mutex_lock(&storage->structure_mutex);
+    return true;
+}
+
 /* It keeps the priority of the writers, since the layers that it joins cannot be evicted. */
 void storage_merger_main(void *arg)
 {
@@ -542,7 +553,7 @@ void storage_merger_main(void *arg)
             mutex_lock(&storage->structure_mutex);
         } else if (!join_some_locked(storage) && !purge_some_locked(storage) &&
                    !reclaim_some_locked(storage) && !join_files_locked(storage, &flushes_count) &&
-                   !storage->stopping) {
+                   !review_seeks_locked(storage) && !storage->stopping) {
             rest_locked(storage);
         }
     }

@@ -297,6 +297,13 @@ static void unlock_both(const Descent *at)
         node_unlock(at->parent, true);
 }
 
+/* An insert shifts them, and would otherwise wait for their lines after those of the heads. */
+static ALWAYS_INLINE void prefetch_slots(const DeltaNode *leaf)
+{
+    for (size_t at = offsetof(DeltaNode, slots); at < sizeof *leaf; at += 64)
+        __builtin_prefetch((const char *)leaf + at, 1);
+}
+
 /* Walks to the key's leaf; full inner nodes on the way are split. False: begin again. */
 static bool descend(DeltaTree *tree, DeltaArena *arena, Str key, Descent *out)
 {
@@ -322,6 +329,8 @@ static bool descend(DeltaTree *tree, DeltaArena *arena, Str key, Descent *out)
         uint32_t child_at = node_search(at.node, count, key, &equal);
         DeltaNode *child = inner_child(at.node, child_at + equal);
         node_prefetch(child);
+        if (at.node->level == 1)
+            prefetch_slots(child);
         if (!node_unchanged(at.node, at.lock))
             return false;
         uint64_t child_lock = node_begin(child);

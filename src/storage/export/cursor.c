@@ -16,6 +16,7 @@ struct LogCursor {
     Storage *storage;
     WalReader *commits, *pieces;
     LogPosition position;
+    LogPosition ahead; /* `commits` can read up to here, even if that is not durable */
     Timestamp ts;
     DescribeFile describe; /* may be NULL */
 };
@@ -34,12 +35,20 @@ LogCursor *log_cursor_new(Storage *storage, Timestamp after_ts)
                           .commits = wal_reader_new(storage->raw_files, keys, dir),
                           .pieces = wal_reader_new(storage->raw_files, keys, dir),
                           .ts = after_ts};
+    wal_reader_follow(cursor->commits, storage->wal);
     return cursor;
 }
 
 void log_cursor_name_files(LogCursor *cursor, DescribeFile describe)
 {
     cursor->describe = describe;
+}
+
+bool log_cursor_read_ahead(LogCursor *cursor, Timestamp *ts)
+{
+    cursor->ahead = 0;
+    return cursor->position &&
+           wal_read_ahead(cursor->commits, cursor->position, &cursor->ahead, ts);
 }
 
 void log_cursor_free(LogCursor *cursor)
@@ -66,7 +75,7 @@ static Status find_commit(Ctx *ctx, LogCursor *cursor, WalRecord *out, bool *fou
     for (;;) {
         TRY(ctx_check_cancel(ctx));
         cursor->position = MAX(cursor->position, start);
-        LogPosition end = wal_durable_position(cursor->storage->wal);
+        LogPosition end = MAX(wal_durable_position(cursor->storage->wal), cursor->ahead);
         if (wal_read(ctx, cursor->commits, cursor->position, end, out, found) != OK) {
             /* The segment may have been trimmed just now; real damage fails again. */
             error_clear(ctx);
@@ -161,6 +170,8 @@ Status log_cursor_next(Ctx *ctx, LogCursor *cursor, StreamEmit emit, void *arg, 
     if (commit.batch ||
         retention_loaded_file(cursor->scratch, cursor->storage, commit.commit_ts, 0, &id)) {
         last.kind = STREAM_END;
+        /* The pieces are read from the log's files. */
+        TRY(wal_wait_durable(ctx, cursor->storage->wal, commit.commit_ts));
         TRY(emit(ctx, arg, &(StreamRecord){.kind = STREAM_BEGIN, .payload = STR("")}));
         TRY(emit_files(ctx, cursor, commit.commit_ts, emit, arg));
         TRY(emit_pieces(ctx, cursor, &commit, emit, arg));

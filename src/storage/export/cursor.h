@@ -16,6 +16,9 @@ LogCursor *log_cursor_new(Storage *storage, Timestamp after_ts);
    gets the argument of `emit`. */
 typedef Status (*DescribeFile)(Ctx *ctx, void *arg, const char *path, StrBuf *out);
 void log_cursor_name_files(LogCursor *cursor, DescribeFile describe);
+/* Lets the cursor go on to *ts, the newest installed commit, while the log is still syncing it.
+   False: it cannot do so now. REQUIRES: the storage is a lone node's. */
+bool log_cursor_read_ahead(LogCursor *cursor, Timestamp *ts);
 /* NULL allowed. */
 void log_cursor_free(LogCursor *cursor);
 /* Emits all records of the next transaction; *found is false if no more is durable yet. After an

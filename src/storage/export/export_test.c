@@ -23,7 +23,7 @@ static Timestamp history[COMMITS];
 static size_t sizes[COMMITS];
 static _Atomic uint32_t committed;
 
-static void commit_next(Storage *storage)
+static void install_next(Storage *storage)
 {
     static char row[LARGE_BYTES];
     uint32_t i = committed;
@@ -36,11 +36,23 @@ static void commit_next(Storage *storage)
     memset(row, 'r', sizes[i]);
     check(writeset_put(&own, set, RELATION, key_of(i, key), str_make(row, sizes[i]), 0));
     check(storage_commit(&own, storage, set, 1, NULL, NULL, &history[i]));
-    check(storage_wait_durable(&own, storage, history[i]));
+    writeset_free(set);
+}
+
+static void finish_commit(Storage *storage)
+{
+    Ctx own = {0};
+
+    check(storage_wait_durable(&own, storage, history[committed]));
     if (random_below(&generator, 40) == 0)
         check(storage_checkpoint(&own, storage));
-    writeset_free(set);
     committed++;
+}
+
+static void commit_next(Storage *storage)
+{
+    install_next(storage);
+    finish_commit(storage);
 }
 
 static void commit_all(void *storage)
@@ -145,6 +157,40 @@ static void a_slot_keeps_the_stream_through_crashes(void **state UNUSED)
     storage_close(storage);
 }
 
+/* The log's limit keeps each short commit from becoming durable until the cursor has read it. */
+static void a_cursor_reads_ahead_of_the_sync(void **state UNUSED)
+{
+    Storage *storage = open_with(&options);
+    uint32_t read_ahead = 0;
+    Timestamp held, end_ts, next_ts;
+
+    check(retention_hold(&ctx, storage, "slot", 0, &held));
+    storage_sync_every(storage, INT64_C(3600000000000));
+    LogCursor *cursor = log_cursor_new(storage, held);
+    while (committed < COMMITS) {
+        uint32_t i = committed;
+
+        install_next(storage);
+        if (sizes[i] <= 2000 && storage_synced_ts(storage) < history[i])
+            wal_set_limit(storage->wal, history[i] - 1);
+        bool is_ahead = log_cursor_read_ahead(cursor, &end_ts);
+        if (is_ahead) {
+            assert_int_equal(end_ts, history[i]);
+            expect_commit(cursor, i);
+            read_ahead += storage_synced_ts(storage) < history[i];
+        }
+        wal_set_limit(storage->wal, TIMESTAMP_MAX);
+        finish_commit(storage);
+        if (!is_ahead)
+            expect_commit(cursor, i);
+        check(log_cursor_peek(&ctx, cursor, &next_ts));
+        assert_int_equal(next_ts, 0);
+    }
+    assert_true(read_ahead > COMMITS / 2);
+    log_cursor_free(cursor);
+    storage_close(storage);
+}
+
 static void a_slot_beyond_the_limit_is_dropped(void **state UNUSED)
 {
     Storage *storage = open_with(&options);
@@ -226,6 +272,8 @@ int main(void)
         CASE(a_checkpoint_has_exactly_the_commits_up_to_its_end, encrypted),
         CASE(a_slot_keeps_the_stream_through_crashes, plain),
         CASE(a_slot_keeps_the_stream_through_crashes, encrypted),
+        CASE(a_cursor_reads_ahead_of_the_sync, plain),
+        CASE(a_cursor_reads_ahead_of_the_sync, encrypted),
         CASE(a_slot_beyond_the_limit_is_dropped, plain),
         CASE(the_writer_refuses_foreign_paths_and_holes, plain),
     };

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A list of the process's open keyrings. A rotation claims those below its directory, and gives
-// each back when it is done with it or when its owner wants to close. See rotation.h.
+// each back when it is done with it or when its owner wants to close. If one was closed, a
+// further pass claims those that are not done. See rotation.h.
 #include "storage/keys/rotation.h"
 
 #include "base/memory.h"
 #include "os/thread.h"
+
+/* Bounds a rotation beside a replica that keeps opening and closing. */
+#define PASSES_MAX 16u
 
 typedef struct Registered {
     struct Registered *next;
@@ -16,11 +20,22 @@ typedef struct Registered {
     void *rotated_arg;
     const void *claim; /* of the rotation that has yet to finish it; NULL: none */
     bool is_busy;      /* that rotation works on it now */
+    bool is_closing;   /* its owner has interrupted that, and no rotation may claim it again */
+    uint64_t done_by;  /* the number of the last rotation that has finished it */
 } Registered;
+
+typedef struct Rotation {
+    const char *dir;
+    RotationKind kind;
+    uint64_t number;
+    uint32_t done_count;
+    bool is_complete;
+} Rotation;
 
 static Mutex list_mutex = MUTEX_INIT;
 static Condition became_idle;
 static Registered *list;
+static _Atomic uint64_t rotations_count;
 
 void rotation_register(Keyring *ring, Reencrypt reencrypt, void *owner)
 {
@@ -74,6 +89,7 @@ static void unregister_locked(Keyring *ring)
         if (entry->ring != ring) {
             at = &entry->next;
         } else if (entry->is_busy) {
+            entry->is_closing = true;
             keyset_interrupt(keyring_keys(ring));
             condition_wait(&became_idle, &list_mutex);
             at = &list;
@@ -131,12 +147,12 @@ uint32_t rotation_status(Scope *scope, const char *dir, KeyStatus **out)
 
 static const char *find_closed_locked(const KeyringDirs *dirs)
 {
-    for (uint32_t i = 0; dirs && i < dirs->count; i++) {
+    for (uint32_t i = 0; i < dirs->count; i++) {
         const Registered *entry = list;
 
         while (entry && strcmp(keyring_dir(entry->ring), dirs->data[i]) != 0)
             entry = entry->next;
-        if (!entry)
+        if (!entry || entry->is_closing)
             return dirs->data[i];
     }
     return NULL;
@@ -150,22 +166,20 @@ const char *rotation_find_closed(const KeyringDirs *dirs)
     return closed;
 }
 
-static Status claim_all_locked(Ctx *ctx, const char *dir, const void *claim, uint32_t *count)
+static Status claim_rest_locked(Ctx *ctx, const Rotation *self, uint32_t *count)
 {
     Status st = OK;
 
     for (Registered *entry = list; entry; entry = entry->next) {
-        if (is_below(entry, dir) && entry->claim)
+        if (is_below(entry, self->dir) && entry->claim)
             FAIL(ctx, E_OBJECT_IN_USE, "a key rotation is already in progress");
     }
     for (Registered *entry = list; entry; entry = entry->next) {
-        if (is_below(entry, dir)) {
-            entry->claim = claim;
+        if (is_below(entry, self->dir) && !entry->is_closing && entry->done_by != self->number) {
+            entry->claim = self;
             ++*count;
         }
     }
-    if (*count == 0)
-        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "this database is not encrypted, or is read-only");
 done:
     return st;
 }
@@ -215,34 +229,76 @@ static Status rotate_master_key(Ctx *ctx, Keyring *ring, bool is_first)
     return st == OK ? keyring_rewrap(ctx, ring) : st;
 }
 
-Status rotation_run(Ctx *ctx, const char *dir, const KeyringDirs *expected, RotationKind kind,
-                    bool *complete)
+/* A keyring whose owner interrupts this is left undone, without an error. */
+static Status rotate(Ctx *ctx, Rotation *self, Registered *entry)
 {
-    uint32_t claimed = 0, visited = 0;
+    bool is_complete = true;
+    Status st = self->kind == ROTATE_MASTER_KEY
+                    ? rotate_master_key(ctx, entry->ring, self->done_count == 0)
+                    : rotate_data_key(ctx, entry, self->kind == ROTATE_DATA_KEY, &is_complete);
+
+    if (st == OK && entry->rotated)
+        st = entry->rotated(ctx, entry->rotated_arg);
+    mutex_lock(&list_mutex);
+    if (st == OK) {
+        entry->done_by = self->number;
+        self->done_count++;
+        self->is_complete &= is_complete;
+    } else if (st == E_OBJECT_IN_USE && entry->is_closing) {
+        error_clear(ctx);
+        st = OK;
+    }
+    mutex_unlock(&list_mutex);
+    return st;
+}
+
+/* *closed is one of `expected` that could not be claimed, or NULL. *has_lost: a claimed keyring was
+   closed before it was done. */
+static Status run_pass(Ctx *ctx, Rotation *self, const KeyringDirs *expected, const char **closed,
+                       bool *has_lost)
+{
+    uint32_t claimed = 0, done_before = self->done_count;
 
     mutex_lock(&list_mutex);
-    const char *closed = find_closed_locked(expected);
-    Status st = claim_all_locked(ctx, dir, ctx, &claimed);
+    *closed = find_closed_locked(expected);
+    Status st = claim_rest_locked(ctx, self, &claimed);
     mutex_unlock(&list_mutex);
-    *complete = true;
-    for (Registered *entry = NULL; (entry = take_next(entry, ctx)) != NULL; visited++) {
-        bool is_done = true;
-
+    for (Registered *entry = NULL; (entry = take_next(entry, self)) != NULL;) {
         if (st == OK)
-            st = kind == ROTATE_MASTER_KEY
-                     ? rotate_master_key(ctx, entry->ring, visited == 0)
-                     : rotate_data_key(ctx, entry, kind == ROTATE_DATA_KEY, &is_done);
-        if (st == OK && entry->rotated)
-            st = entry->rotated(ctx, entry->rotated_arg);
-        *complete = *complete && is_done;
+            st = rotate(ctx, self, entry);
     }
-    if (st == OK && visited < claimed) {
+    *has_lost = self->done_count - done_before < claimed;
+    return st;
+}
+
+Status rotation_run(Ctx *ctx, const char *dir, const KeyringFinder *finder, RotationKind kind,
+                    bool *complete)
+{
+    Status st = OK;
+    Rotation self = {.dir = dir, .kind = kind, .number = ++rotations_count, .is_complete = true};
+    const char *closed = NULL;
+    bool has_lost = false, is_last = !finder;
+
+    for (uint32_t pass = 1;; pass++) {
+        KeyringDirs expected = {0};
+
+        if (finder)
+            TRY(finder->find(ctx, finder->arg, &expected, &is_last));
+        TRY(run_pass(ctx, &self, &expected, &closed, &has_lost));
+        if ((!closed && !has_lost) || is_last || pass == PASSES_MAX)
+            break;
+    }
+    if (has_lost) {
         st = error_raise(ctx, E_OBJECT_IN_USE, "a directory was closed during key rotation");
         error_hint(ctx, "Nothing is lost. Repeat the call.");
-    } else if (st == OK && closed) { /* KEYS-4 */
+    } else if (closed) { /* KEYS-4 */
         st = error_raise(ctx, E_OBJECT_IN_USE, "the keys in \"%s\" were not rotated", closed);
-        error_hint(ctx,
-                   "That replica is closed or is being copied. Repeat the call when it is open.");
+        error_hint(ctx, "That replica is closed, or its copy has stalled. Repeat the call when it "
+                        "is open.");
+    } else if (self.done_count == 0) {
+        FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "this database is not encrypted, or is read-only");
     }
+done:
+    *complete = self.is_complete;
     return st;
 }

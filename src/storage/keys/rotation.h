@@ -34,10 +34,18 @@ typedef ARRAY(const char *) KeyringDirs;
 
 /* The first whose keyring is not registered; NULL: all are. */
 const char *rotation_find_closed(const KeyringDirs *dirs);
-/* *complete false: files that are still being written keep an old key in use.
-   E_NOT_IN_PREREQUISITE_STATE without keyrings, E_OBJECT_IN_USE during another rotation, and
-   after rotating the others if one of `expected` is closed (KEYS-4). NULL expects none. */
-Status rotation_run(Ctx *ctx, const char *dir, const KeyringDirs *expected, RotationKind kind,
+/* Lists the keyrings on disk, after waiting for those that are closed as long as that is useful.
+   The list is valid until the next call. *has_given_up: one was still closed. */
+typedef struct KeyringFinder {
+    Status (*find)(Ctx *ctx, void *arg, KeyringDirs *out, bool *has_given_up);
+    void *arg;
+} KeyringFinder;
+
+/* With a finder, a keyring that closes meanwhile is rotated when it is open again. *complete false:
+   files that are still being written keep an old key in use. E_NOT_IN_PREREQUISITE_STATE without
+   keyrings, E_OBJECT_IN_USE during another rotation, and after rotating the others if one stays
+   closed (KEYS-4). `finder` may be NULL. */
+Status rotation_run(Ctx *ctx, const char *dir, const KeyringFinder *finder, RotationKind kind,
                     bool *complete);
 /* The keys of all those keyrings, in `scope`. */
 uint32_t rotation_status(Scope *scope, const char *dir, KeyStatus **out);

@@ -269,6 +269,89 @@ static void waits_for_a_checkpoint(void **state UNUSED)
     ctx_free(&canceled);
 }
 
+/* A keyring without files, whose re-encryption makes somebody close a keyring. */
+typedef struct Replica {
+    Keyring *ring;
+    struct Replica *closes; /* at its first re-encryption; may be itself */
+    Thread closer;
+    uint32_t reencryptions_count;
+    bool is_open;
+} Replica;
+
+static void close_replica(void *arg)
+{
+    Replica *replica = arg;
+
+    rotation_unregister(replica->ring);
+    replica->is_open = false;
+}
+
+static Status reencrypt_replica(Ctx *own, void *owner, bool *complete)
+{
+    Status st = OK;
+    Replica *replica = owner;
+
+    *complete = true;
+    if (replica->reencryptions_count++ || !replica->closes)
+        return OK;
+    if (replica->closes != replica) {
+        close_replica(replica->closes);
+        return OK;
+    }
+    check(thread_start(own, &replica->closer, "closer", close_replica, replica));
+    while ((st = keyset_check_cancel(own, keyring_keys(replica->ring))) == OK)
+        thread_yield();
+    return st;
+}
+
+enum { REPLICAS = 3 };
+
+static Status open_replicas(Ctx *own, void *arg, KeyringDirs *out UNUSED, bool *has_given_up)
+{
+    static const char *const names[REPLICAS] = {"a", "b", "c"};
+    Replica *replicas = arg;
+
+    for (uint32_t i = 0; i < REPLICAS; i++) {
+        Replica *replica = &replicas[i];
+        KeyringPlace place = {files_os(), dir, names[i], provider};
+        bool exists = replica->ring != NULL;
+
+        thread_join(&replica->closer);
+        if (replica->is_open)
+            continue;
+        keyring_close(replica->ring);
+        check(exists ? keyring_open(own, &place, &replica->ring)
+                     : keyring_create(own, &place, &replica->ring));
+        rotation_register(replica->ring, reencrypt_replica, replica);
+        replica->is_open = true;
+    }
+    *has_given_up = false;
+    return OK;
+}
+
+static void returns_to_reopened_keyrings(void **state UNUSED)
+{
+    Replica replicas[REPLICAS] = {{.closes = &replicas[1]}, {0}, {.closes = &replicas[2]}};
+    KeyringFinder finder = {open_replicas, replicas};
+    Scope *scope = scope_open(NULL, "test");
+    KeyStatus *keys;
+    bool complete;
+
+    snprintf(masters, sizeof masters, "a");
+    check(rotation_run(&ctx, dir, &finder, ROTATE_DATA_KEY, &complete));
+    assert_true(complete);
+    assert_int_equal(rotation_status(scope, dir, &keys), REPLICAS);
+    for (uint32_t i = 0; i < REPLICAS; i++) {
+        uint32_t expected = replicas[i].closes == &replicas[i] ? 2 : 1;
+
+        assert_int_equal(replicas[i].reencryptions_count, expected);
+        assert_int_equal(keys[i].id, expected);
+        close_replica(&replicas[i]);
+        keyring_close(replicas[i].ring);
+    }
+    scope_close(scope);
+}
+
 /* With a valid checksum, so that the decoder sees them. */
 static void refuses_cut_keyrings(void **state UNUSED)
 {
@@ -316,6 +399,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(each_survives_a_power_failure, set_up, tear_down),
         cmocka_unit_test_setup_teardown(rotates_beside_a_writer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(waits_for_a_checkpoint, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(returns_to_reopened_keyrings, set_up, tear_down),
         cmocka_unit_test_setup_teardown(refuses_cut_keyrings, set_up, tear_down),
     };
 

@@ -10,6 +10,7 @@
 #include "storage/storage_core.h"
 
 struct CommitGate {
+    Wal *wal;
     void (*awaited)(void *arg);
     void *arg;
     _Atomic Timestamp confirmed_ts; /* changed under the mutex */
@@ -23,7 +24,7 @@ CommitGate *gate_attach(Storage *storage, void (*awaited)(void *arg), void *arg)
 {
     CommitGate *gate = mem_alloc(sizeof *gate);
 
-    *gate = (CommitGate){.awaited = awaited, .arg = arg};
+    *gate = (CommitGate){.wal = storage->wal, .awaited = awaited, .arg = arg};
     gate->confirmed_ts = storage_installed_ts(storage);
     mutex_init(&gate->mutex);
     condition_init(&gate->changed);
@@ -68,12 +69,17 @@ static void wake_and_unlock(CommitGate *gate)
     }
 }
 
-void gate_confirm(CommitGate *gate, Timestamp ts)
+Status gate_confirm(Ctx *ctx, CommitGate *gate, Timestamp ts)
 {
+    Status st = wal_wait_durable(ctx, gate->wal, MIN(ts, wal_installed_ts(gate->wal)));
+
+    if (st != OK)
+        return st;
     mutex_lock(&gate->mutex);
     if (ts > gate->confirmed_ts)
         gate->confirmed_ts = ts;
     wake_and_unlock(gate);
+    return OK;
 }
 
 void gate_set_shut(CommitGate *gate, bool is_shut)

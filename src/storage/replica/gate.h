@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A gate makes a lone node's commits wait for a second place after the local WAL: they are durable
-// only once its keeper has confirmed them. Unlike an outbox, it holds back nothing from the WAL,
-// and recovers from a failure. Thread-safe.
+// A gate makes a lone node's commits wait for a second place besides the local WAL: they are
+// durable only once its keeper has confirmed them. Unlike an outbox, it holds back nothing from the
+// WAL, and recovers from a failure. Thread-safe.
 #ifndef DBASPOT_STORAGE_REPLICA_GATE_H
 #define DBASPOT_STORAGE_REPLICA_GATE_H
 
@@ -15,8 +15,8 @@ typedef struct CommitGate CommitGate;
 CommitGate *gate_attach(Storage *storage, void (*awaited)(void *arg), void *arg);
 /* NULL allowed. */
 void gate_free(CommitGate *gate);
-/* REQUIRES: the WAL has synced the commits up to `ts`. */
-void gate_confirm(CommitGate *gate, Timestamp ts);
+/* The second place has the commits up to `ts`. Waits until the WAL has synced them too. */
+Status gate_confirm(Ctx *ctx, CommitGate *gate, Timestamp ts);
 /* While it is shut, waits for unconfirmed commits end with E_OUTCOME_UNKNOWN. */
 void gate_set_shut(CommitGate *gate, bool is_shut);
 

@@ -5,6 +5,7 @@
 #include "storage/ros/entries.h"
 
 #include "base/scratch.h"
+#include "os/file_wait.h"
 
 #define LITERAL         0u
 /* In place of a length that is not less, which then follows as a u32. */
@@ -50,12 +51,18 @@ static bool ends_key(Str key, Str value)
 static Status encode_value(Ctx *ctx, Scope *scope, Str key, Str value, StrView *out)
 {
     uint32_t length = (uint32_t)value.len;
-    char head[1 + sizeof length] = {(char)MIN(length, LONG_SUFFIX)};
+    bool is_suffix = ends_key(key, value);
     void *memory;
 
-    if (ends_key(key, value)) {
+    if (LIKELY(is_suffix && length < LONG_SUFFIX)) {
+        *out = (StrView){.len = 1, .prefix = {(char)length}};
+        return OK;
+    }
+    if (is_suffix) {
+        char head[1 + sizeof length] = {(char)LONG_SUFFIX};
+
         memcpy(head + 1, &length, sizeof length);
-        *out = length < LONG_SUFFIX ? strview_make(head, 1) : strview_make(head, sizeof head);
+        *out = strview_make(head, sizeof head);
         return OK;
     }
     Status st = scope_alloc_data(ctx, scope, value.len + 1, &memory);
@@ -69,6 +76,21 @@ static Status encode_value(Ctx *ctx, Scope *scope, Str key, Str value, StrView *
     return OK;
 }
 
+/* As strview_make, whose copy of a variable length is slow for the short keys of postings. */
+static inline void view_key(Str key, StrView *out)
+{
+    char *bytes = (char *)out + sizeof out->len;
+
+    if (key.len < sizeof(uint64_t) || key.len > STRVIEW_INLINE_MAX) {
+        *out = strview_make(key.ptr, key.len);
+        return;
+    }
+    *out = (StrView){.len = (uint32_t)key.len};
+    memcpy(bytes, key.ptr, sizeof(uint64_t));
+    memcpy(bytes + key.len - sizeof(uint32_t), key.ptr + key.len - sizeof(uint32_t),
+           sizeof(uint32_t));
+}
+
 Status entries_encode(Ctx *ctx, Scope *scope, const EntryBatch *entries, Batch *out)
 {
     Status st = OK;
@@ -80,7 +102,7 @@ Status entries_encode(Ctx *ctx, Scope *scope, const EntryBatch *entries, Batch *
     columns[1] = (Vector){.type = sql_type(OID_BYTEA), .phys = PHYS_STRING, .values = keys};
     *out = (Batch){entries->count, ENTRIES_COLUMNS, columns};
     for (uint32_t i = 0; i < entries->count; i++) {
-        keys[i] = strview_make(entries->keys[i].ptr, entries->keys[i].len);
+        view_key(entries->keys[i], &keys[i]);
         TRY(encode_value(ctx, scope, entries->keys[i], entries->values[i], &values[i]));
     }
 done:
@@ -158,6 +180,14 @@ static uint32_t gallop(const Chunk *keys, Str key, uint32_t low)
     return bisect(keys, key, low, MIN(low + step - 1, keys->rows_count));
 }
 
+uint32_t entries_find_next(const Chunk *keys, Str key, uint32_t low, uint32_t high, bool *exact)
+{
+    uint32_t row = MIN(gallop(keys, key, low), high);
+
+    *exact = row < high && str_equal(chunk_string(keys, row), key);
+    return row;
+}
+
 bool entries_find_range(const RosFile *file, const KeyRange *range, uint32_t *low, uint32_t *high)
 {
     uint32_t group = ros_file_group_of_key(file, range->low);
@@ -208,6 +238,61 @@ done:
 }
 
 // --- runs of rows -------------------------------------------------------------------------------
+
+static void unpin_chunk(void *chunk)
+{
+    column_cache_unpin(chunk);
+}
+
+Status entry_run_pin(Ctx *ctx, Scope *scope, RosFile *file, uint32_t group, EntryRun *run,
+                     bool *is_pinned)
+{
+    Status st = OK;
+    ChunkUse use = {.group = group, .weight = ros_rows_weight(file, group, 1)};
+    const Chunk *chunks[ENTRIES_COLUMNS];
+
+    *is_pinned = false;
+    for (; use.column < ENTRIES_COLUMNS; use.column++) {
+        TRY(ros_file_use(ctx, file, use, &chunks[use.column]));
+        if (!chunks[use.column])
+            goto done;
+        scope_defer(scope, unpin_chunk, (void *)chunks[use.column]);
+    }
+    run->file = file;
+    run->group = group;
+    run->keys = chunks[ROS_KEY_COLUMN];
+    run->values = chunks[VALUE_COLUMN];
+    *is_pinned = true;
+done:
+    return st;
+}
+
+Status entry_run_pin_summary(Ctx *ctx, Scope *scope, const EntryRun *run,
+                             const EntrySummary *summary, const Chunk **out)
+{
+    Status st = OK;
+    ColumnCache *cache = run->file->store->cache;
+    CacheSlot *slot = &run->file->summaries[run->group];
+    CacheUse use = {CACHE_WEIGHT_WHOLE / summary->uses_min, CACHE_WEIGHT_WHOLE, summary->bytes};
+
+    *out = column_cache_peek(cache, slot);
+    if (*out == NULL && column_cache_ask(cache, slot, use) == CACHE_ADMITS) {
+        TRY(file_wait_leave_loop(ctx));
+        TRY(column_cache_pin(ctx, cache, slot, summary->load, (void *)run->keys, out));
+    }
+    if (*out)
+        scope_defer(scope, unpin_chunk, (void *)*out);
+done:
+    return st;
+}
+
+Status entry_run_value(Ctx *ctx, const EntryRun *run, uint32_t row, Str *out)
+{
+    Str key = chunk_string(run->keys, row);
+
+    *out = chunk_string(run->values, row);
+    return entries_decode(ctx, run->file, &(EntryBatch){&key, out, 1});
+}
 
 struct EntryReader {
     Scope *scope;

@@ -45,10 +45,38 @@ Status entries_encode(Ctx *ctx, Scope *scope, const EntryBatch *entries, Batch *
    takes ros_file_find, since the range crosses row groups or the group is not in the cache. */
 bool entries_find_range(const RosFile *file, const KeyRange *range, uint32_t *low, uint32_t *high);
 
+/* As ros_keys_find, for a key that is expected soon after the row `low`. */
+uint32_t entries_find_next(const Chunk *keys, Str key, uint32_t low, uint32_t high, bool *exact);
+
 /* Replaces the values, as a file has stored them, by those of the entries. */
 Status entries_decode(Ctx *ctx, const RosFile *file, const EntryBatch *entries);
 /* Any rows of a row group, in `scope`. */
 Status entries_read(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *values);
+
+/* Neighbouring entries of a cached row group, for access in any order. */
+typedef struct EntryRun {
+    const RosFile *file;
+    uint32_t group;
+    const Chunk *keys, *values;
+    uint32_t low, high; /* rows of the chunks; `high` is not in the run */
+} EntryRun;
+
+/* Pins the group's chunks until `scope` ends, and sets the run's file and chunks. *is_pinned is
+   false if the cache lacks one. */
+Status entry_run_pin(Ctx *ctx, Scope *scope, RosFile *file, uint32_t group, EntryRun *run,
+                     bool *is_pinned);
+Status entry_run_value(Ctx *ctx, const EntryRun *run, uint32_t row, Str *out);
+
+/* What the readers of an index derive from the keys of a row group. An index has one kind of it. */
+typedef struct EntrySummary {
+    ChunkLoad load;    /* its argument is the chunk of the keys */
+    uint32_t uses_min; /* before it is worth making */
+    size_t bytes;      /* an estimate */
+} EntrySummary;
+
+/* That of the run's group, pinned until `scope` ends. NULL unless the cache has or admits it. */
+Status entry_run_pin_summary(Ctx *ctx, Scope *scope, const EntryRun *run,
+                             const EntrySummary *summary, const Chunk **out);
 
 /* Reads ascending runs of rows: from the cache if it has or admits the chunks, else by decoding
    each page once. One thread. */

@@ -64,6 +64,7 @@ RosFile *ros_file_new(RosStore *store, const RosFileSpec *spec)
     file->news = scope_new_array(scope, GroupNews, 2 * (size_t)spec->groups_count);
     file->dense = scope_new_array(scope, DenseKeys, spec->groups_count);
     file->stored_keys = scope_new_array(scope, StoredKeys, spec->groups_count);
+    file->summaries = scope_new_array(scope, CacheSlot, spec->groups_count);
     mutex_init(&file->opening);
     mutex_init(&file->ann_mutex);
     return file;
@@ -99,6 +100,7 @@ void ros_file_unref(RosFile *file)
                             ARRAY_COUNT(file->news[i].slots));
     for (uint32_t i = 0; i < file->groups_count; i++)
         column_cache_forget(file->store->cache, &file->stored_keys[i].slot, 1);
+    column_cache_forget(file->store->cache, file->summaries, file->groups_count);
     ann_files_close(file);
     row_file_close(file);
     file_close(file->file);

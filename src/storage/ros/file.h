@@ -108,6 +108,7 @@ typedef struct RosFile {
     GroupNews *news;              /* two for each group: for readers of bytes, and of columns */
     DenseKeys *dense;             /* by group */
     StoredKeys *stored_keys;      /* by group */
+    CacheSlot *summaries;         /* by group (entries.h) */
     Mutex opening;
     _Atomic(ParquetFile *) parquet; /* NULL: not opened yet */
     File *file;

@@ -5,7 +5,9 @@
 #include "storage/rowfile/row_file_int.h"
 
 #include "os/random.h"
+#include "storage/ros/entries.h"
 #include "storage/ros/writer.h"
+#include "storage/table/table_int.h"
 
 #include <setjmp.h>
 #include <stdio.h>
@@ -266,11 +268,49 @@ static void damage_gives_no_wrong_answer(void **state UNUSED)
     tear_down(self);
 }
 
+static void cache_column(Fixture *self, RosFile *file, uint32_t column)
+{
+    const Chunk *chunk;
+
+    check(self, ros_file_pin(&self->ctx, file, 0, column, &chunk));
+    column_cache_unpin(chunk);
+    assert_true(ros_file_is_cached(file, 0, column));
+}
+
+static void an_index_prefers_its_row_file_until_its_keys_are_cached(void **state UNUSED)
+{
+    Fixture *self = set_up(0, SIZE_MAX);
+    StorageTable table = entries_in_columns(self->scope, 2, false);
+    RosWriterSpec spec = {.store = &self->store,
+                          .relation = 2,
+                          .schema = relation_schema(table.relation),
+                          .names = table.names,
+                          .group_rows = ROWS,
+                          .file_rows = 2 * ROWS};
+    RosFile *const *files;
+    RosWriter *writer;
+    Batch entries;
+    uint32_t count;
+
+    check(self, entries_encode(&self->ctx, self->scope, &(EntryBatch){self->keys, self->keys, ROWS},
+                               &entries));
+    check(self, ros_writer_open(&self->ctx, self->scope, &spec, &writer));
+    check(self, ros_writer_add(&self->ctx, writer, &entries));
+    check(self, ros_writer_finish(&self->ctx, writer, &files, &count));
+    files[0]->row_file.state = ROW_FILE_STORED;
+    cache_column(self, files[0], 1);
+    assert_true(table_prefers_row_file(files[0], 0, NULL, 1));
+    cache_column(self, files[0], ROS_KEY_COLUMN);
+    assert_false(table_prefers_row_file(files[0], 0, NULL, 1));
+    tear_down(self);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_are_where_they_were_written),
         cmocka_unit_test(damage_gives_no_wrong_answer),
+        cmocka_unit_test(an_index_prefers_its_row_file_until_its_keys_are_cached),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

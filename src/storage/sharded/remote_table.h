@@ -33,6 +33,21 @@ typedef struct ScanStart {
     bool has_more;
 } ScanStart;
 
+/* A plan that reads more rows runs faster at the shards than on copies of them. */
+#define COPIED_PLAN_ROWS_MAX 1024.0
+
+/* Whether the coordinator has copies of the shards that some work would ask other nodes for. */
+typedef struct CopyQuestion {
+    const Snapshot *snapshot;
+    const RelationId *relations; /* colocated, unless the work reads all their shards */
+    uint32_t relations_count;
+    uint32_t first_shard, end_shard; /* zeros: all */
+    const KeyRange *range;           /* instead of those, a range of the first relation; or NULL */
+    /* The work is a small plan, which is sent to the shards if the answer is no. That counts as a
+       probe, so a plan that is repeated gets its copies. */
+    bool replaces_plan;
+} CopyQuestion;
+
 typedef struct RemoteReadOps {
     /* With `rows` NULL, found[i] is table_is_rewritten of the key. */
     Status (*get)(Ctx *ctx, const RemoteRead *request, Str *rows, bool *found);
@@ -42,6 +57,7 @@ typedef struct RemoteReadOps {
                           uint32_t count, uint32_t rows, ScanStart *out);
     /* Whether another node leads any of the relation's shards. */
     Status (*is_far)(Ctx *ctx, const RemoteRead *request, bool *out);
+    Status (*has_copies)(Ctx *ctx, const CopyQuestion *question, bool *out);
     Status (*split)(Ctx *ctx, const RemoteRead *request, uint32_t parts_max, KeyRange **out,
                     uint32_t *count);
     /* As table_changed_keys, but in no order. REQUIRES: SHARD_HOLD before the snapshot at `since`.

@@ -31,6 +31,7 @@ typedef struct ShardPolicy {
     uint32_t replicas;
     /* Separated by blanks; leaders belong in the first. Empty: anywhere. */
     char regions[SHARD_REGIONS_BYTES];
+    uint32_t is_log; /* only in the set table: these sets are commit logs, and take no shards */
 } ShardPolicy;
 
 static inline bool shard_policy_equal(const ShardPolicy *a, const ShardPolicy *b)

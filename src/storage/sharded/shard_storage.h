@@ -19,6 +19,11 @@ static inline Timestamp timestamp_unreserved(Timestamp ts)
 
 /* Later commits get timestamps above `ts`. Returns the newest commit so far, which is installed. */
 Timestamp storage_raise_clock(Storage *storage, Timestamp ts);
+/* Sees each timestamp before a commit takes it or the clock is raised to it, and may wait. A commit
+   takes the result instead, which is at or above `ts`. It must not call the storage. */
+typedef Timestamp (*CommitClock)(void *arg, Timestamp ts);
+/* `clock` may be NULL; `arg` is always the same. Returns the greatest timestamp so far. */
+Timestamp storage_set_commit_clock(Storage *storage, CommitClock clock, void *arg);
 /* As storage_commit, but with `is_lazy` its replication can wait for the next commit.
    REQUIRES: `ts` is above all earlier commits, and no other is under way. */
 Status storage_commit_at(Ctx *ctx, Storage *storage, WriteSet *set, Timestamp ts, bool is_lazy);

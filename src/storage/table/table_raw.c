@@ -7,6 +7,7 @@
 #include "storage/ros/entries.h"
 #include "storage/ros/whole_rows.h"
 #include "storage/sharded/remote_table.h"
+#include "storage/table/table_run.h"
 #include "storage/table/table_walk.h"
 
 /* --- rows of a file ------------------------------------------------------------------------- */
@@ -16,6 +17,10 @@ bool table_prefers_row_file(const RosFile *file, uint32_t group, const RowCodec 
 {
     if (!row_file_exists(file) || count > ROW_FILE_ROWS_MAX)
         return false;
+    /* An index entry is mostly its key, so cached values alone do not give it. */
+    if (!codec && schema_is_of_entries(&file->schema) &&
+        !ros_file_is_cached(file, group, ROS_KEY_COLUMN))
+        return true;
     uint32_t columns_count = codec ? row_codec_columns_count(codec) : file->schema.columns_count;
     for (uint32_t i = 0; i < columns_count; i++) {
         uint32_t at = codec ? ros_file_column(file, row_codec_column(codec, i)->column_id) : i + 1;
@@ -157,6 +162,57 @@ Status table_raw_scan_open(Ctx *ctx, Scope *scope, const Snapshot *snapshot, Rel
 void table_raw_scan_bypass_cache(RawScan *scan)
 {
     scan->is_single_use = true;
+}
+
+/* Cuts the last piece at the key if that lies within it. False if there would be over `max`. */
+static bool cut_at(Str key, uint32_t max, KeyRange *pieces, uint32_t *count)
+{
+    KeyRange *last = &pieces[*count - 1];
+
+    if (str_compare(key, last->low) <= 0 || str_compare(key, last->high) >= 0)
+        return true;
+    if (*count == max)
+        return false;
+    pieces[(*count)++] = (KeyRange){.low = key, .high = last->high, .has_high = true};
+    last->high = key;
+    return true;
+}
+
+uint32_t table_cut_at_groups(const Snapshot *snapshot, RelationId relation, KeyRange range,
+                             uint32_t max, KeyRange *out)
+{
+    const RosTable *table =
+        relation_is_sharded(relation) ? NULL : snapshot_table(snapshot, relation);
+    uint32_t count = 1;
+
+    ASSERT(range.has_high && max > 0);
+    if (table == NULL)
+        return 0;
+    out[0] = range;
+    for (uint32_t at = ros_table_find(table, range.low);
+         at < table->segments_count && str_compare(table->segments[at].low, range.high) < 0; at++) {
+        const RosFile *file = segment_file(&table->segments[at], snapshot->read_ts);
+
+        if (!cut_at(table->segments[at].low, max, out, &count))
+            return 0;
+        for (uint32_t i = 1; file && i < file->groups_count; i++) {
+            if (!cut_at(file->groups[i].first_key, max, out, &count))
+                return 0;
+        }
+    }
+    return count;
+}
+
+Status table_raw_scan_as_run(Ctx *ctx, Scope *scope, const RawScan *scan, EntryRun *out,
+                             bool *is_run)
+{
+    *out = (EntryRun){0};
+    *is_run = scan->is_plain && !scan->snapshot->observer;
+    if (!*is_run || scan->next_row == scan->end_row)
+        return OK;
+    out->low = scan->next_row - scan->file->groups[scan->group].first_row;
+    out->high = out->low + scan->end_row - scan->next_row;
+    return entry_run_pin(ctx, scope, scan->file, scan->group, out, is_run);
 }
 
 static Status read_entry_runs(Ctx *ctx, RawScan *scan, const WalkRows *step, Str *keys, Str *values)

@@ -595,7 +595,10 @@ static Status find_place(Ctx *ctx, TableWalk *walk, const Step *step, uint32_t *
         Str key = walk->news.keys[walk->block_at];
 
         TRY(pin_keys(ctx, walk, step->group));
-        if (walk->group_keys) {
+        if (walk->group_keys && !walk->spec.descending &&
+            schema_is_of_postings(&walk->file->schema)) {
+            *at = entries_find_next(walk->group_keys, key, step->low, step->high, exact);
+        } else if (walk->group_keys) {
             *at = ros_keys_find(walk->group_keys, key, step->low, step->high, exact);
         } else {
             TRY(ros_rows_find(ctx, walk->file, step->group, key, at, exact));

@@ -243,8 +243,10 @@ Status table_load_fits(Ctx *ctx, TableLoad *load, const Vector *keys, uint32_t r
 {
     Status st = OK;
     Str first = key_at(keys, 0), last = key_at(keys, rows - 1);
+    uint32_t compared = end ? 1 : rows; /* fresh row ids ascend among themselves */
 
-    *out = !ascend(load, keys, rows) ? LOAD_UNSORTED : LOAD_NO_ROOM;
+    ASSERT_SLOW(ascend(load, keys, compared) == ascend(load, keys, rows));
+    *out = !ascend(load, keys, compared) ? LOAD_UNSORTED : LOAD_NO_ROOM;
     if (*out == LOAD_UNSORTED || is_written(load, keys, rows))
         goto done;
     if (!load->looked || (load->has_limit && str_compare(strbuf_str(&load->limit), first) <= 0)) {

@@ -34,8 +34,9 @@ typedef enum LoadFit {
     LOAD_NO_ROOM,  /* there is another row among them */
 } LoadFit;
 
-/* Whether rows with these keys, a column of type bytea, can be loaded. `end`: nobody else writes
-   keys from them on to there; NULL: none behind them at all. */
+/* Whether rows with these keys, a column of type bytea, can be loaded. `end`: they are fresh row
+   ids, which ascend, and nobody else writes keys from them on to there; NULL: nobody writes behind
+   them at all. */
 Status table_load_fits(Ctx *ctx, TableLoad *load, const Vector *keys, uint32_t rows, const Str *end,
                        LoadFit *out);
 /* The schema's columns, then the keys. REQUIRES: the last call of table_load_fits said LOAD_FITS.

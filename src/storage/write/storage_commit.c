@@ -286,8 +286,10 @@ static Timestamp next_ts_locked(const Storage *storage, uint64_t room)
     Timestamp now = (Timestamp)clock_steady_us() << TIMESTAMP_COUNTER_BITS;
 
     Timestamp floor_ts = MAX(storage->last_ts, storage->clock_ts);
+    Timestamp ts = MAX(now, floor_ts + 1 + room);
+    CommitClock stamp = storage->commit_clock;
 
-    return timestamp_unreserved(MAX(now, floor_ts + 1 + room));
+    return timestamp_unreserved(stamp ? stamp(storage->commit_clock_arg, ts) : ts);
 }
 
 Timestamp storage_previous_commit_locked(const Storage *storage)
@@ -526,9 +528,25 @@ void storage_unstage(StagedCommit *staged)
     mem_free(staged);
 }
 
-Timestamp storage_raise_clock(Storage *storage, Timestamp ts)
+Timestamp storage_set_commit_clock(Storage *storage, CommitClock clock, void *arg)
 {
     mutex_lock(&storage->commit_mutex);
+    storage->commit_clock_arg = arg;
+    storage->commit_clock = clock;
+    Timestamp ts = MAX(storage->last_ts, storage->clock_ts);
+    mutex_unlock(&storage->commit_mutex);
+    return ts;
+}
+
+Timestamp storage_raise_clock(Storage *storage, Timestamp ts)
+{
+    CommitClock asked = storage->commit_clock;
+
+    if (asked) /* outside the mutex, so that commits go on while it waits */
+        asked(storage->commit_clock_arg, ts);
+    mutex_lock(&storage->commit_mutex);
+    if (storage->commit_clock && !asked)
+        storage->commit_clock(storage->commit_clock_arg, ts);
     Timestamp last_ts = storage->last_ts;
     storage->clock_ts = MAX(storage->clock_ts, ts);
     mutex_unlock(&storage->commit_mutex);

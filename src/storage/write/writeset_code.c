@@ -12,7 +12,8 @@
 
 enum { ENTRY_ROW = 0, ENTRY_TOMBSTONE = 1, ENTRY_RELATION = 2 };
 
-#define VARINT_BYTES_MAX 10
+#define PREFETCH_VERSIONS 8
+#define VARINT_BYTES_MAX  10
 
 /* --- in key order --------------------------------------------------------------------------- */
 
@@ -48,6 +49,8 @@ static const DeltaVersion *next_version(WriteIter *iter)
         iter->id = relation->id;
         delta_tree_iter_open(&iter->iter, &relation->tree, (KeyRange){0}, false);
     }
+    if (iter->at + PREFETCH_VERSIONS < iter->iter.count) /* they lie in the order of writing */
+        __builtin_prefetch(iter->iter.block[iter->at + PREFETCH_VERSIONS]);
     return iter->iter.block[iter->at++];
 }
 

@@ -12,7 +12,8 @@
 
 #define ESCALATE_ROWS       50000
 /* The same for the first time, once the transaction has that many in all relations together. Else
-   each shard and each partition would take as much memory as a table. */
+   each shard and each partition would take as much memory as a table. Also where
+   keeps_all_locks holds, since a hash costs far less time than a lock entry. */
 #define ESCALATE_EARLY_ROWS 256
 /* About what a lock entry takes. So many bytes of a key count as another row. */
 #define ENTRY_BYTES         128
@@ -203,14 +204,25 @@ static void escalate(Txn *txn, BulkState *state)
     }
 }
 
-void bulk_count_lock(Txn *txn, BulkState *state, Str key)
+/* An escalation does not give single keys back, and is restored with all keys after PREPARE.
+   Neither matters for the rows that the only statement of a local transaction changes. */
+static bool keeps_all_locks(const Txn *txn, uint8_t mode)
+{
+    return (mode == ROW_WRITTEN || mode == ROW_WRITTEN_NO_KEY) && txn->options.autocommit &&
+           txn->frames == 0 && !txn->is_branch && !txn_can_shard(txn);
+}
+
+void bulk_count_lock(Txn *txn, BulkState *state, Str key, uint8_t mode)
 {
     uint32_t rows = 1 + (uint32_t)(key.len / ENTRY_BYTES);
 
     state->rows_locked += rows;
     txn->bulk.rows_locked += rows;
-    bool is_early = !state->has_escalated && txn->bulk.rows_locked >= ESCALATE_ROWS;
-    if (state->rows_locked < (is_early ? ESCALATE_EARLY_ROWS : ESCALATE_ROWS))
+    if (state->rows_locked < ESCALATE_EARLY_ROWS)
+        return;
+    bool is_early = !state->has_escalated &&
+                    (txn->bulk.rows_locked >= ESCALATE_ROWS || keeps_all_locks(txn, mode));
+    if (!is_early && state->rows_locked < ESCALATE_ROWS)
         return;
     state->rows_locked = 0;
     escalate(txn, state);

@@ -54,7 +54,7 @@ BulkState *bulk_enter(Txn *txn, RelationId relation);
 /* True if the transaction's escalation has taken the row lock. REQUIRES: state->own. */
 bool bulk_absorb(BulkState *state, Str key, uint8_t mode);
 /* After a row lock from the lock table; may escalate. */
-void bulk_count_lock(Txn *txn, BulkState *state, Str key);
+void bulk_count_lock(Txn *txn, BulkState *state, Str key, uint8_t mode);
 /* True if another transaction's escalation conflicts with the row lock. It ends when *out can be
    locked in mode BULK_INTENT. */
 bool bulk_find_blocker(Txn *txn, BulkState *state, Str key, uint8_t mode, LockTag *out);

@@ -63,10 +63,17 @@ void key_changes_add(KeyChanges **changes, const KeyChange *change, WriteMark ma
 
 KeyChanges *key_changes_unknown(void)
 {
-    KeyChanges *self = mem_alloc_zero(sizeof *self);
+    KeyChanges *self = NULL;
 
-    self->incomplete = UINT64_MAX;
+    key_changes_note_gap(&self);
     return self;
+}
+
+void key_changes_note_gap(KeyChanges **changes)
+{
+    if (*changes == NULL)
+        *changes = mem_alloc_zero(sizeof **changes);
+    (*changes)->incomplete = UINT64_MAX;
 }
 
 void key_changes_undo(KeyChanges *changes, WriteMark mark)
@@ -119,6 +126,15 @@ void key_change_log_free(KeyChangeLog *log)
     mem_free(log);
 }
 
+void key_change_log_restart(KeyChangeLog *log, Timestamp ts)
+{
+    mutex_lock(&log->mutex);
+    while (log->oldest)
+        drop_oldest_locked(log);
+    log->floor_ts = ts;
+    mutex_unlock(&log->mutex);
+}
+
 void key_changes_publish(KeyChangeLog *log, KeyChanges **changes, Timestamp commit_ts)
 {
     KeyChanges *self = *changes;
@@ -149,8 +165,10 @@ static void follow(const KeyChanges *changes, RelationId relation, WriteMark fro
             !str_equal(key, fate->key))
             continue;
         fate->kind = MAX(fate->kind, record->kind);
-        if (record->kind == KEY_MOVED)
+        if (record->kind == KEY_MOVED) {
             fate->key = (Str){key.ptr + key.len, record->new_key_bytes};
+            fate->mark = record->mark;
+        }
     }
     fate->commit_ts = changes->commit_ts;
 }
@@ -170,10 +188,11 @@ bool key_changes_lacks_moves(const KeyChanges *changes, RelationId relation, Wri
     return changes && changes->lost_end > from && (changes->incomplete & relation_bit(relation));
 }
 
-KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, Timestamp ts, Scope *scope)
+KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, KeySince since, Scope *scope)
 {
     KeyFate fate = {.kind = KEY_UNCHANGED, .key = at->key};
     const KeyChanges *first = NULL;
+    Timestamp ts = since.mark ? since.ts - 1 : since.ts;
 
     mutex_lock(&log->mutex);
     bool is_complete = ts >= log->floor_ts;
@@ -181,7 +200,8 @@ KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, Timestamp t
         first = one;
     for (; first && is_complete && fate.kind < KEY_MOVED; first = first->newer) {
         is_complete = !(first->incomplete & relation_bit(at->relation));
-        follow(first, at->relation, 0, UINT64_MAX, &fate);
+        follow(first, at->relation, first->commit_ts == since.ts ? since.mark + 1 : 0, UINT64_MAX,
+               &fate);
     }
     fate.key = scope && fate.kind == KEY_MOVED ? str_copy(scope, fate.key) : (Str){0};
     mutex_unlock(&log->mutex);

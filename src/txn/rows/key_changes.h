@@ -29,8 +29,16 @@ typedef struct KeyChange {
 typedef struct KeyFate {
     KeyChangeKind kind;
     Timestamp commit_ts; /* of KEY_MOVED */
-    Str key;             /* the row's after that commit */
+    WriteMark mark;      /* of that commit's last move of the row */
+    Str key;             /* the row's after that */
 } KeyFate;
+
+/* The commits after `ts`. With a mark, also the later writes of the commit at `ts`: a transaction
+   may move a row on from another shard. */
+typedef struct KeySince {
+    Timestamp ts;
+    WriteMark mark;
+} KeySince;
 
 /* The changes of one transaction; NULL: none. Its thread. */
 typedef struct KeyChanges KeyChanges;
@@ -38,6 +46,8 @@ typedef struct KeyChanges KeyChanges;
 void key_changes_add(KeyChanges **changes, const KeyChange *change, WriteMark mark);
 /* Of a transaction whose changes were not kept. */
 KeyChanges *key_changes_unknown(void);
+/* Some of its changes may be missing. */
+void key_changes_note_gap(KeyChanges **changes);
 void key_changes_undo(KeyChanges *changes, WriteMark mark);
 /* What the writes with numbers in [from, to) did to the row that had this key. A new key is valid
    until the next change. */
@@ -51,10 +61,12 @@ void key_changes_free(KeyChanges *changes);
 typedef struct KeyChangeLog KeyChangeLog;
 KeyChangeLog *key_change_log_new(void);
 void key_change_log_free(KeyChangeLog *log);
+/* The commits up to `ts` were not published here. */
+void key_change_log_restart(KeyChangeLog *log, Timestamp ts);
 /* Inside the commit's critical section. Takes *changes over. */
 void key_changes_publish(KeyChangeLog *log, KeyChanges **changes, Timestamp commit_ts);
-/* What became of the row that had this key at `ts`, up to the first commit that took it from there.
+/* What became of the row that had this key then, up to the first commit that took it from there.
    A new key is copied into `scope`, unless that is NULL. */
-KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, Timestamp ts, Scope *scope);
+KeyFate key_change_log_follow(KeyChangeLog *log, const KeyPlace *at, KeySince since, Scope *scope);
 
 #endif

@@ -4,6 +4,7 @@
 // A waiter asks for the plain strength, and for the WRITTEN mode only when it is sure to write, so
 // a row that it merely locked does not hold up an INSERT. See row_lock.h and rows_int.h.
 #include "storage/write/load.h"
+#include "txn/rows/follow.h"
 #include "txn/rows/rows_int.h"
 
 #define ANY_MODE UINT8_MAX
@@ -42,13 +43,12 @@ Status txn_try_key(Ctx *ctx, Txn *txn, const KeyPlace *at, uint8_t mode, bool *i
         return txn_lock_delegated(ctx, txn, &tag, mode);
     *is_granted = lock_acquire(txn->manager->locks, &txn->owner, &tag, mode, false) == LOCK_GRANTED;
     if (*is_granted)
-        bulk_count_lock(txn, state, at->key);
+        bulk_count_lock(txn, state, at->key, mode);
 done:
     return st;
 }
 
-/* Waits for whatever made txn_try_key fail. The caller tries again. */
-static Status await_key(Ctx *ctx, Txn *txn, const KeyPlace *at, uint8_t mode, TxnVerdict *verdict)
+Status txn_await_key(Ctx *ctx, Txn *txn, const KeyPlace *at, uint8_t mode, TxnVerdict *verdict)
 {
     BulkState *state = bulk_find(&txn->bulk, at->relation);
     LockTag tag = {.kind = LOCK_BULK, .object = at->relation};
@@ -70,7 +70,7 @@ Status txn_lock_key_as(Ctx *ctx, Txn *txn, const KeyPlace *at, uint8_t mode, Txn
         TRY(txn_try_key(ctx, txn, at, mode, &is_granted));
         if (is_granted)
             break;
-        TRY(await_key(ctx, txn, at, mode, verdict));
+        TRY(txn_await_key(ctx, txn, at, mode, verdict));
     }
 done:
     return st;
@@ -117,9 +117,9 @@ done:
 
 KeyFate txn_key_fate(Txn *txn, const KeyPlace *at, Timestamp ts, Scope *scope)
 {
-    if (txn->is_branch || txn->is_pinned || at->relation < RELATION_ID_USER_MIN)
+    if (txn->is_pinned || at->relation < RELATION_ID_USER_MIN)
         return (KeyFate){.kind = KEY_UNKNOWN};
-    return key_change_log_follow(txn->manager->key_changes, at, ts, scope);
+    return key_change_log_follow(txn->manager->key_changes, at, (KeySince){.ts = ts}, scope);
 }
 
 /* What has happened to a row since some time. */
@@ -231,9 +231,16 @@ done:
     return st;
 }
 
-static Status not_available(Ctx *ctx)
+Status txn_row_not_available(Ctx *ctx)
 {
     return error_raise(ctx, E_LOCK_NOT_AVAILABLE, "could not obtain lock on row");
+}
+
+Status txn_row_left_relation(Ctx *ctx)
+{
+    return error_raise(ctx, E_SERIALIZATION_FAILURE,
+                       "tuple to be locked was already moved to another partition due to "
+                       "concurrent update");
 }
 
 static Status check_may_lock(Ctx *ctx, const Txn *txn)
@@ -243,8 +250,7 @@ static Status check_may_lock(Ctx *ctx, const Txn *txn)
                           : OK;
 }
 
-/* NOWAIT and SKIP LOCKED are about rows, so the lock on the relation is still waited for. */
-static Status enter_relation(Ctx *ctx, Txn *txn, RelationId relation, TxnVerdict *verdict)
+Status txn_enter_relation(Ctx *ctx, Txn *txn, RelationId relation, TxnVerdict *verdict)
 {
     LockTag tag = {.kind = LOCK_BULK, .object = relation};
 
@@ -267,7 +273,7 @@ Status txn_lock_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, RowLock mo
     TRY(check_may_lock(ctx, txn));
     if (!nowait && !skip)
         return txn_lock_current(ctx, txn, &at, (uint8_t)mode, verdict);
-    TRY(enter_relation(ctx, txn, relation, verdict));
+    TRY(txn_enter_relation(ctx, txn, relation, verdict));
     if (*verdict != TXN_GRANTED)
         goto done;
     txn->locks_for_update |= mode == ROW_UPDATE;
@@ -276,7 +282,7 @@ Status txn_lock_row(Ctx *ctx, Txn *txn, RelationId relation, Str key, RowLock mo
         return txn_check_newest(ctx, txn, &at, (uint8_t)mode, verdict);
     TRY(check_before_wait(ctx, txn, &at, (uint8_t)mode));
     if (!skip)
-        return not_available(ctx);
+        return txn_row_not_available(ctx);
     *skipped = true;
 done:
     return st;
@@ -305,6 +311,13 @@ done:
     return st;
 }
 
+Status txn_await_sharded_writers(Ctx *ctx, Txn *txn, const KeyPlace *at)
+{
+    RowOp op = {.kind = ROW_OP_AWAIT, .relation = at->relation, .key = at->key};
+
+    return follow_is_possible(txn) ? txn_remote_row(ctx, txn, &op, NULL, NULL) : OK;
+}
+
 // --- the newest version -------------------------------------------------------------------------
 
 static Status status_of(TxnVerdict verdict)
@@ -326,10 +339,10 @@ static Status lock_as_read(Ctx *ctx, Txn *txn, const RowRequest *request, RowSta
     return st == OK ? status_of(verdict) : st;
 }
 
-/* A shard does not say why a row must be read again, so a newer snapshot is tried. Nor does it know
-   of moves: a row that is gone may have another key now. */
-static Status lock_sharded(Ctx *ctx, Scope *scope, Txn *txn, const RowRequest *request,
-                           RowState *out)
+/* During an upgrade from 0.2.0, whose shards do not say why a row must be read again. So a newer
+   snapshot is tried. A row that is gone there may have another key now. */
+static Status lock_without_following(Ctx *ctx, Scope *scope, Txn *txn, const RowRequest *request,
+                                     RowState *out)
 {
     Status st = lock_as_read(ctx, txn, request, out);
     bool found = false;
@@ -359,10 +372,7 @@ static Status follow_row(Ctx *ctx, const KeyFate *fate, bool is_live, RowRequest
         request->place.key = fate->key;
         *ts = fate->commit_ts;
         return OK;
-    case KEY_LEFT_RELATION:
-        return error_raise(ctx, E_SERIALIZATION_FAILURE,
-                           "tuple to be locked was already moved to another partition due to "
-                           "concurrent update");
+    case KEY_LEFT_RELATION: return txn_row_left_relation(ctx);
     case KEY_UNKNOWN: return is_live ? OK : STATUS_RETRY;
     case KEY_REUSED: *out = ROW_GONE; return OK;
     case KEY_UNCHANGED:
@@ -409,9 +419,9 @@ static Status lock_following(Ctx *ctx, Scope *scope, Txn *txn, RowRequest *reque
             continue;
         if (request->wait != ROW_WAIT) {
             *out = ROW_BUSY;
-            return request->wait == ROW_NOWAIT ? not_available(ctx) : OK;
+            return request->wait == ROW_NOWAIT ? txn_row_not_available(ctx) : OK;
         }
-        TRY(await_key(ctx, txn, &at, mode, &verdict));
+        TRY(txn_await_key(ctx, txn, &at, mode, &verdict));
     }
     st = status_of(verdict);
 done:
@@ -428,9 +438,10 @@ Status txn_lock_newest(Ctx *ctx, Scope *scope, Txn *txn, RowRequest *request, Ro
         return lock_as_read(ctx, txn, request, out);
     }
     if (relation_is_sharded(request->place.relation))
-        return lock_sharded(ctx, scope, txn, request, out);
+        return follow_is_possible(txn) ? follow_lock(ctx, scope, txn, request, out)
+                                       : lock_without_following(ctx, scope, txn, request, out);
     TRY(check_may_lock(ctx, txn));
-    TRY(enter_relation(ctx, txn, request->place.relation, &verdict));
+    TRY(txn_enter_relation(ctx, txn, request->place.relation, &verdict));
     TRY(status_of(verdict));
     txn->locks_for_update |= request->mode == ROW_UPDATE && !request->will_write;
     TRY(lock_following(ctx, scope, txn, request, out));

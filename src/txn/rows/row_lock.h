@@ -24,6 +24,7 @@ typedef struct RowRequest {
     RowWait wait;
     bool cannot_recheck; /* a change is STATUS_RETRY */
     bool will_write;     /* after ROW_CURRENT, txn_overwrite follows */
+    Str newest;          /* out: after ROW_CHANGED, the row, if its shard has sent it along */
 } RowRequest;
 
 typedef enum RowState {
@@ -40,9 +41,12 @@ Status txn_lock_newest(Ctx *ctx, Scope *scope, Txn *txn, RowRequest *request, Ro
 /* Updates such a row, or deletes it (`row` NULL). REQUIRES: the relation is not sharded. */
 Status txn_overwrite(Ctx *ctx, Txn *txn, const KeyPlace *at, const Str *row, RowLock mode);
 /* After the writes that gave a row another key; `to` NULL: it went to another partition. */
-void txn_note_move(Txn *txn, const KeyPlace *from, const Str *to);
+Status txn_note_move(Ctx *ctx, Txn *txn, const KeyPlace *from, const Str *to);
 /* As txn_undo_writes, for an INSERT that met a duplicate: the keys that it took are free again. */
 void txn_undo_insert(Txn *txn, TxnSavepoint savepoint);
+/* As txn_savepoint and txn_undo_insert, for keys in shards. The second takes a round trip. */
+TxnSavepoint txn_mark_sharded_insert(Txn *txn);
+void txn_undo_sharded_insert(Txn *txn, TxnSavepoint savepoint);
 /* For a statement that is about to be undone and run again: frees the keys and claims of its new
    rows, which the next attempt may not write. */
 void txn_release_statement_keys(Txn *txn);
@@ -54,6 +58,8 @@ Status txn_try_freeze_key(Ctx *ctx, Txn *txn, const KeyPlace *at, bool *is_froze
 /* Waits for the transactions that have written the row. TXN_RETRY if it is newer than the snapshot.
  */
 Status txn_await_writers(Ctx *ctx, Txn *txn, const KeyPlace *at, TxnVerdict *verdict);
+/* The same for a sharded row, without a verdict. During an upgrade from 0.2.0 it does not wait. */
+Status txn_await_sharded_writers(Ctx *ctx, Txn *txn, const KeyPlace *at);
 
 /* What a transaction could see at some time. */
 typedef struct TxnMoment {

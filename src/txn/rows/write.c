@@ -6,6 +6,7 @@
 #include "storage/write/gap.h"
 #include "storage/write/load.h"
 #include "txn/journal/sync.h"
+#include "txn/rows/follow.h"
 #include "txn/rows/rows_int.h"
 
 /* Who inserts fewer keys need not remember where nothing is. */
@@ -47,7 +48,7 @@ static Status write_row(Ctx *ctx, Txn *txn, OverflowWrite write)
 
 static void note_change(Txn *txn, KeyChangeKind kind, const KeyPlace *at, Str new_key)
 {
-    if (at->relation >= RELATION_ID_USER_MIN && !txn->is_branch &&
+    if (at->relation >= RELATION_ID_USER_MIN &&
         (txn->has_cursors || !relation_is_sharded(at->relation)))
         key_changes_add(&txn->key_changes, &(KeyChange){kind, *at, new_key},
                         writeset_mark(txn->writes) - 1);
@@ -153,6 +154,18 @@ void txn_undo_insert(Txn *txn, TxnSavepoint savepoint)
         bulk_release_at(txn, txn->owner.held_count - 1);
 }
 
+TxnSavepoint txn_mark_sharded_insert(Txn *txn)
+{
+    (void)txn_take_mark(txn); /* a rollback to the beginning would end the statement's reads too */
+    return txn_savepoint(txn);
+}
+
+void txn_undo_sharded_insert(Txn *txn, TxnSavepoint savepoint)
+{
+    txn_undo_remote(txn, savepoint.writes, true);
+    txn_undo_writes(txn, savepoint);
+}
+
 /* Locks a row that is about to be overwritten, unless `late` lets that wait for the commit, and
    checks that the statement has read its newest version. */
 static Status own_row(Ctx *ctx, Txn *txn, const KeyPlace *at, uint8_t mode, bool late,
@@ -170,6 +183,12 @@ done:
     return st;
 }
 
+void txn_note_update(Txn *txn, const KeyPlace *at, RowLock mode)
+{
+    if (mode == ROW_UPDATE || txn_holds_for_update(txn, at))
+        note_change(txn, KEY_UPDATED, at, (Str){0});
+}
+
 Status txn_overwrite(Ctx *ctx, Txn *txn, const KeyPlace *at, const Str *row, RowLock mode)
 {
     Status st = OK;
@@ -177,8 +196,8 @@ Status txn_overwrite(Ctx *ctx, Txn *txn, const KeyPlace *at, const Str *row, Row
     ASSERT(!relation_is_sharded(at->relation));
     TRY(txn_check_writable(ctx, txn, at->relation));
     TRY(write_row(ctx, txn, (OverflowWrite){*at, row, txn->snapshot.read_ts, false}));
-    if (row && (mode == ROW_UPDATE || txn_holds_for_update(txn, at)))
-        note_change(txn, KEY_UPDATED, at, (Str){0});
+    if (row)
+        txn_note_update(txn, at, mode);
 done:
     return st;
 }
@@ -226,9 +245,12 @@ done:
     return st;
 }
 
-void txn_note_move(Txn *txn, const KeyPlace *from, const Str *to)
+Status txn_note_move(Ctx *ctx, Txn *txn, const KeyPlace *from, const Str *to)
 {
-    note_change(txn, to ? KEY_MOVED : KEY_LEFT_RELATION, from, to ? *to : (Str){0});
+    KeyChange change = {to ? KEY_MOVED : KEY_LEFT_RELATION, *from, to ? *to : STR("")};
+
+    note_change(txn, change.kind, from, change.new_key);
+    return relation_is_sharded(from->relation) ? follow_send_move(ctx, txn, &change) : OK;
 }
 
 Status txn_lock_key(Ctx *ctx, Txn *txn, const KeyPlace *place, TxnVerdict *verdict)

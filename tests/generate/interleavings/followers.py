@@ -31,7 +31,8 @@ def reads_after_wait(c):
     """A statement that shows whether it has kept its snapshot through a wait."""
     key, rows = statements.key, statements.rows
     other = c.pick(["1", f"stable_v({key(c)})", f"volatile_v({key(c)})", f"(SELECT v FROM parent WHERE id = {key(c)})"])
-    other += c.pick(["", " + nextval('counter')::int", " + (random() * 0)::int"])
+    # A sequence may skip values when a statement waits, so the values that it draws are not compared.
+    other += c.pick(["", " + nextval('counter')::int * 0", " + (random() * 0)::int"])
     text = c.pick([
         f"UPDATE parent SET v = v + {other} WHERE {rows(c)} RETURNING v",
         f"UPDATE parent SET v = v + {other} FROM generate_series(1, 5) n WHERE id = n RETURNING v",
