@@ -37,3 +37,23 @@ CREATE FUNCTION count_items(k int) RETURNS bigint LANGUAGE plpgsql STABLE
     AS 'BEGIN RETURN (SELECT count(*) FROM item WHERE k IS NULL OR owner = k); END';
 CREATE FUNCTION value_at(t int) RETURNS int LANGUAGE plpgsql STABLE
     AS 'BEGIN RETURN (SELECT value FROM valid_reading WHERE device = t % 300 + 1 AND at = t); END';
+
+CREATE TABLE stay AS SELECT id, id % 50 AS room, int4range(id * 10, id * 10 + 400) AS span FROM item;
+CREATE INDEX ON stay USING gist (span);
+CREATE TABLE wish AS SELECT i % 50 AS room, int4range(i * 3989, i * 3989 + 50) AS span FROM generate_series(1, 500) i;
+CREATE TABLE document (id int PRIMARY KEY, body text);
+INSERT INTO document SELECT i, (SELECT string_agg(md5((i * 100000 + n)::text), '') FROM generate_series(1, 32768) n) FROM generate_series(0, 39) i;
+
+CREATE TABLE parcel AS SELECT id, box(circle(point(hashint4(id) / 2e6, hashint4(-id) / 2e6), abs(hashint4(id + 99)) / 1e9)) AS area FROM item;
+CREATE INDEX ON parcel USING gist (area);
+
+-- Tenant 0 has half of the rows, and all of those have the state 1.
+CREATE TABLE ticket (id int PRIMARY KEY, org int, state int, name text);
+INSERT INTO ticket SELECT id, id % 2 * (id % 1000), CASE WHEN id % 2 = 0 OR id % 50000 = 7 THEN 1 ELSE 2 + id % 5000 END, md5(id::text) FROM item;
+CREATE INDEX ON ticket (org);
+CREATE INDEX ON ticket (state);
+CREATE INDEX ON ticket (name);
+CREATE ROLE tenant;
+GRANT SELECT ON ticket, item TO tenant;
+ALTER TABLE ticket ENABLE ROW LEVEL SECURITY;
+CREATE POLICY own ON ticket USING (org = current_setting('app.org')::int);

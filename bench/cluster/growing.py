@@ -109,7 +109,7 @@ class Network:
 
 @contextlib.contextmanager
 def capped(pid: int, cores: float) -> Iterator[None]:
-    """The process gets at most this many cores. It takes a writable CPU_GROUPS."""
+    """Limits the process and its later children. It takes a writable CPU_GROUPS."""
     group = CPU_GROUPS / f"dbaspot-bench-{pid}"
     group.mkdir()
     try:
@@ -118,8 +118,9 @@ def capped(pid: int, cores: float) -> Iterator[None]:
         (group / "cgroup.procs").write_text(str(pid))
         yield
     finally:
-        with contextlib.suppress(ProcessLookupError):
-            (CPU_GROUPS / "cgroup.procs").write_text(str(pid))
+        while members := (group / "cgroup.procs").read_text().split():
+            with contextlib.suppress(ProcessLookupError):
+                (CPU_GROUPS / "cgroup.procs").write_text(members[0])
         group.rmdir()
 
 
@@ -184,6 +185,10 @@ class Cluster(contextlib.ExitStack):
             if time.monotonic() > deadline:
                 raise RuntimeError(f"timed out waiting for {text}")
             time.sleep(0.3)
+
+    def leader_of(self, table: str, key: int) -> Node:
+        number: int = self.nodes[0].rows(f"SELECT dbaspot_shard_node('{table}', {key})")[0][0]
+        return self.nodes[number - 1]
 
     def workload(self, *words: object) -> str:
         return subprocess.check_output(

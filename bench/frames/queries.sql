@@ -96,6 +96,11 @@ SELECT f.*, s.label, s.v2 FROM facts f JOIN small s USING (small);
 -- summary
 sum(v1), sum(v2);
 
+-- narrow join
+SELECT f.big, f.medium, f.v1, m.v2 FROM facts f JOIN medium m USING (medium);
+-- summary
+sum(big), sum(v1), sum(v2);
+
 -- left join medium
 SELECT f.*, m.name AS label, m.v2 FROM facts f LEFT JOIN medium m USING (medium);
 -- summary
