@@ -259,13 +259,15 @@ static Status run_after_triggers(Ctx *ctx, Scope *scope, const PlannedStatement 
     if (plan->kind != PLAN_MODIFY || txn_isolation(env->txn) != ISOLATION_READ_COMMITTED)
         return run_plan(ctx, scope, statement, env, sink, rows_affected);
     nested.own_mark = env->snapshot->own ? writeset_mark(env->snapshot->own) : TXN_BEGINNING.writes;
+    Timestamp began_ts = env->snapshot->cluster_ts;
     TRY(triggers_fire_early(ctx, env, &plan->modify));
     TriggerQueue before = *env->triggers;
     if (before.targets == NULL)
         return run_plan(ctx, scope, statement, env, sink, rows_affected);
     txn_frame_push(env->txn, &frame);
     bool is_delegated = txn_runs_delegated_routines(env->txn);
-    DelegatedStatement rest = {.nests_snapshots = true, .is_nested = true, .continues = true};
+    DelegatedStatement rest = {
+        .nests_snapshots = true, .is_nested = true, .continues_ts = began_ts};
     st = STATUS_RETRY;
     for (uint32_t i = 0; st == STATUS_RETRY && i < (is_delegated ? 1 : NESTED_ATTEMPTS_MAX); i++) {
         error_clear(ctx);

@@ -47,8 +47,9 @@ typedef struct DelegatedStatement {
     /* For routines or rechecks. Each snapshot gets its timestamp when it is taken. */
     bool nests_snapshots;
     bool is_nested;
-    bool inherits;  /* it reads at the snapshot of a statement that encloses it */
-    bool continues; /* it is the rest of that statement, whose retries are its own */
+    bool inherits; /* it reads at the snapshot of a statement that encloses it */
+    /* Unless 0, it is the rest of the statement with this snapshot, whose retries are its own. */
+    Timestamp continues_ts;
     bool is_final; /* it cannot run again or move once it has begun, and has its table locks by then
                     */
 } DelegatedStatement;

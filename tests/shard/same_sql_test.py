@@ -263,6 +263,23 @@ def test_a_waiter_keeps_its_place_and_its_snapshot(server):
         expect(any(attempt(0.01 * 2 ** turn) for turn in range(11)), "the follower's statement is never at the head of the queue")
 
 
+def test_a_waiter_keeps_its_snapshot_behind_a_statement_trigger(server):
+    table = Table(server, "fired")
+    home, row, other = table.nodes[table.home], table.key[table.home], table.key[table.second]
+    home.rows(f"""CREATE FUNCTION other_v() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT v FROM fired WHERE k = {other}); END';
+                  CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+                  CREATE TRIGGER pass BEFORE INSERT OR UPDATE ON fired EXECUTE FUNCTION pass()""")
+    for text in (f"UPDATE fired SET v = v + other_v() WHERE k = {row} RETURNING v",
+                 f"INSERT INTO fired VALUES ({row}) ON CONFLICT (k) DO UPDATE SET v = fired.v + other_v() RETURNING v"):
+        home.rows("UPDATE fired SET v = 1")
+        with home.connect() as holder, local_clients(table, table.first, 1) as (waiter,):
+            holder.rows(f"BEGIN; UPDATE fired SET v = 10 WHERE k IN ({row}, {other})")
+            seen = BACKGROUND.submit(waiter.rows, f"{text}; COMMIT")
+            wait_for(lambda: blockers(holder, waiter), "the waiter")
+            holder.rows("COMMIT")
+            expect_equal(seen.result(), [["11"]])
+
+
 def test_the_leader_lists_a_followers_table_locks(server):
     table = Table(server, "listed")
     home = table.nodes[table.home]

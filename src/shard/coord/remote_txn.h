@@ -65,6 +65,7 @@ typedef struct Delegated {
     /* Exact, and from a wait of the outermost statement; 0: none. An older snapshot that turns out
        to be behind is replaced by it, through `retry_ts`, which only the next attempt uses. */
     Timestamp waited_ts, retry_ts;
+    Timestamp retried_ts; /* the last `retry_ts` that the outermost statement has used; 0: none */
     /* Of a further snapshot that needs no check: the last one if the statement has several, and
        else the first of a constraint. 0: none. */
     Timestamp exact_ts;

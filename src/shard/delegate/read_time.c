@@ -270,10 +270,14 @@ static Status begin_with_routines(Ctx *ctx, RemoteTxn *self, Timestamp *ts)
         delegated->was_behind |=
             delegated->statement.relations_count && !delegated->statement.can_retry;
     }
+    Timestamp continues_ts = delegated->statement.continues_ts;
     if (delegated->retry_ts) {
-        delegated->exact_ts = *ts = delegated->retry_ts;
-    } else if (delegated->was_behind || (delegated->statement.continues &&
-                                         (delegated->has_waited || delegated->behind_count))) {
+        delegated->exact_ts = delegated->retried_ts = *ts = delegated->retry_ts;
+    } else if (continues_ts && continues_ts == delegated->retried_ts) {
+        /* The wait lay in the rest of the statement, so that is what must keep the snapshot. */
+        delegated->exact_ts = *ts = continues_ts;
+    } else if (delegated->was_behind ||
+               (continues_ts && (delegated->has_waited || delegated->behind_count))) {
         TRY(exact_time_ask(ctx, self, ts));
         delegated->exact_ts = *ts;
         shard_raise(&self->coordinator->holder->floor_ts, *ts);
@@ -307,7 +311,7 @@ Status delegated_begin_statement(Ctx *ctx, RemoteTxn *self, const DelegatedState
     self->delegated.statement = *statement;
     self->delegated.has_waited &= statement->is_nested || self->delegated.was_behind;
     if (!statement->is_nested)
-        self->delegated.waited_ts = 0;
+        self->delegated.waited_ts = self->delegated.retried_ts = 0;
     if (!self->delegated.was_behind)
         self->delegated.retry_ts = 0;
     if (!has_several_snapshots(self) && !statement->is_nested)
