@@ -275,9 +275,28 @@ def test_a_waiter_keeps_its_snapshot_behind_a_statement_trigger(server):
         with home.connect() as holder, local_clients(table, table.first, 1) as (waiter,):
             holder.rows(f"BEGIN; UPDATE fired SET v = 10 WHERE k IN ({row}, {other})")
             seen = BACKGROUND.submit(waiter.rows, f"{text}; COMMIT")
-            wait_for(lambda: blockers(holder, waiter), "the waiter")
+            wait_for(lambda holder=holder, waiter=waiter: blockers(holder, waiter), "the waiter")
             holder.rows("COMMIT")
             expect_equal(seen.result(), [["11"]])
+
+
+def test_a_first_statement_does_not_move_after_it_has_waited(server):
+    """It runs again at the time of its wait, and could then go to the node of its first row."""
+    table = Table(server, "stayed")
+    home, row, other = table.nodes[table.home], table.key[table.home], table.key[table.second]
+    home.rows(f"CREATE FUNCTION stayed_v() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT v FROM stayed WHERE k = {other}); END'")
+    for node in (table.first, table.second) * 3:
+        home.rows("UPDATE stayed SET v = 1")
+        with home.connect() as holder, table.nodes[node].connect() as waiter:
+            begin_locally(table.nodes[node], waiter, table.name)
+            waiter.rows("COMMIT")
+            holder.rows(f"BEGIN; UPDATE stayed SET v = 10 WHERE k IN ({row}, {other})")
+            waiter.rows("BEGIN")
+            seen = BACKGROUND.submit(waiter.rows, f"UPDATE stayed SET v = v + 1 WHERE k + 0 = {row} RETURNING v + stayed_v()")
+            wait_for(lambda holder=holder, waiter=waiter: blockers(holder, waiter), "the waiter")
+            holder.rows("COMMIT")
+            expect_equal(seen.result(), [["12"]])
+            waiter.rows("ROLLBACK")
 
 
 def test_the_leader_lists_a_followers_table_locks(server):

@@ -164,6 +164,9 @@ Status remote_steer(Ctx *ctx, RemoteTxn *self, SetId set)
     const ShardService *service = self->coordinator->service;
     NodeId node = self->coordinator->leaders[set];
     txn_offer_route(self->txn, false);
+    /* A retry would give up the lock that it has waited for, and the snapshot of that wait. */
+    if (self->role == REMOTE_DELEGATED && self->delegated.has_waited)
+        return OK;
     if (!node || node == shard_own_id(service) || service->is_down[set] ||
         !cluster_is_reachable(*service->home, node))
         return OK;
