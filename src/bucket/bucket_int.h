@@ -87,9 +87,11 @@ struct Bucket {
     Timestamp published_ts; /* the end of the newest checkpoint that the store is known to have */
     StoreTag tag;
     bool is_writing; /* a thread writes the head, and owns `tag` */
-    /* The writer's: what the store has under `tag`. It takes no additions if that is in doubt. */
+    /* The writer's: what the store has. It takes no additions if that is in doubt. */
     Head *written;
     size_t room_offset, room_bytes; /* the zeros that end that object */
+    StrBuf last_record;             /* before those: the head itself, or the latest addition */
+    bool has_additions;             /* since `tag` was right */
     /* The writer's: heads are written at intervals until `paced_ns`, the next at `turn_ns`. */
     int64_t paced_ns, turn_ns;
     bool needs_base; /* the log cannot go on before a checkpoint that needs none */

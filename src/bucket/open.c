@@ -669,6 +669,7 @@ void bucket_close(Bucket *bucket)
     if (bucket->is_sealed)
         note_table_closed(bucket);
     gate_free(bucket->gate);
+    strbuf_free(&bucket->last_record);
     file_close(bucket->lock);
     mem_free(bucket->lost);
     Service *services[] = {&bucket->shipper, &bucket->publisher, &bucket->keeper, &bucket->watch};

@@ -185,6 +185,12 @@ bool owner_appends(const Bucket *bucket)
     return bucket->gate && stores_can_patch(bucket->stores);
 }
 
+static void note_last_record(Bucket *bucket, Str record)
+{
+    strbuf_clear(&bucket->last_record);
+    strbuf_append_str(&bucket->last_record, record);
+}
+
 /* As head_write, but zeros follow the head, which its additions will overwrite. */
 static Status replace_with_room(Ctx *ctx, Bucket *bucket, Head *next, bool *is_written)
 {
@@ -192,6 +198,7 @@ static Status replace_with_room(Ctx *ctx, Bucket *bucket, Head *next, bool *is_w
 
     next->counter++;
     head_encode(&bytes, next);
+    note_last_record(bucket, strbuf_str(&bytes));
     bucket->room_offset = bytes.len;
     bucket->room_bytes = HEAD_TAIL_BYTES_MAX - next->tail_bytes + FRAMES_BYTES;
     memset(strbuf_reserve(&bytes, bucket->room_bytes), 0, bucket->room_bytes);
@@ -202,6 +209,35 @@ static Status replace_with_room(Ctx *ctx, Bucket *bucket, Head *next, bool *is_w
     return st;
 }
 
+static Status replace(Ctx *ctx, Bucket *bucket, Head *next, bool *is_written)
+{
+    Status st = bucket->has_additions ? check_head(ctx, bucket, &bucket->tag) : OK;
+
+    if (st != OK)
+        return st;
+    bucket->has_additions = false;
+    return next->takes_additions ? replace_with_room(ctx, bucket, next, is_written)
+                                 : head_write(ctx, bucket->stores, next, &bucket->tag, is_written);
+}
+
+/* The last record has this owner's token and its version's counter, so no other head has it. */
+static Status append(Ctx *ctx, Bucket *bucket, Head *next, Str addition, bool *is_written)
+{
+    StorePatch patch = {bucket->room_offset, addition, strbuf_str(&bucket->last_record)};
+    Status st = stores_patch_if(ctx, bucket->stores, key_of_group(FOLDER_HEADS, next->group).text,
+                                patch, is_written);
+
+    next->counter++;
+    note_last_record(bucket, addition);
+    bucket->has_additions = true;
+    bucket->room_offset += addition.len;
+    bucket->room_bytes -= addition.len;
+    if (st != E_DISK_FULL)
+        return st;
+    error_clear(ctx); /* the replacement that follows can use the store's reserve */
+    return OK;
+}
+
 /* As head_write, but adds to the stored version if `next` only has more commits (OBJ-15). */
 static Status append_or_replace(Ctx *ctx, Bucket *bucket, Head *next, bool *is_written)
 {
@@ -209,22 +245,10 @@ static Status append_or_replace(Ctx *ctx, Bucket *bucket, Head *next, bool *is_w
     StrBuf addition = {0};
 
     next->takes_additions = next->state == HEAD_OWNED && owner_appends(bucket);
-    if (addition_encode(&addition, bucket->written, next) && addition.len <= bucket->room_bytes) {
-        next->counter++;
-        st = stores_patch_if(ctx, bucket->stores, key_of_group(FOLDER_HEADS, next->group).text,
-                             (StorePatch){bucket->room_offset, strbuf_str(&addition)}, &bucket->tag,
-                             is_written);
-        bucket->room_offset += addition.len;
-        bucket->room_bytes -= addition.len;
-        if (st == E_DISK_FULL) { /* the replacement that follows can use the store's reserve */
-            error_clear(ctx);
-            st = OK;
-        }
-    } else if (next->takes_additions) {
-        st = replace_with_room(ctx, bucket, next, is_written);
-    } else {
-        st = head_write(ctx, bucket->stores, next, &bucket->tag, is_written);
-    }
+    if (addition_encode(&addition, bucket->written, next) && addition.len <= bucket->room_bytes)
+        st = append(ctx, bucket, next, strbuf_str(&addition), is_written);
+    else
+        st = replace(ctx, bucket, next, is_written);
     if (*is_written && next->takes_additions)
         head_copy(bucket->written, next);
     else

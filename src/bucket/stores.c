@@ -186,12 +186,12 @@ bool stores_can_patch(const Stores *stores)
     return stores->can_patch;
 }
 
-Status stores_patch_if(Ctx *ctx, Stores *stores, const char *key, StorePatch patch, StoreTag *tag,
+Status stores_patch_if(Ctx *ctx, Stores *stores, const char *key, StorePatch patch,
                        bool *is_written)
 {
     ASSERT(stores->can_patch);
     *is_written = false;
-    WITH_CLIENT(store->ops->patch_if(ctx, store, key, patch, tag, is_written));
+    WITH_CLIENT(store->ops->patch_if(ctx, store, key, patch, is_written));
 }
 
 Status stores_erase(Ctx *ctx, Stores *stores, const char *key)

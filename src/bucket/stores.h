@@ -30,7 +30,7 @@ Status stores_get_tagged(Ctx *ctx, Stores *stores, const char *key, StrBuf *out,
 Status stores_put_if(Ctx *ctx, Stores *stores, const char *key, Str bytes, StoreTag *tag,
                      bool *is_written);
 bool stores_can_patch(const Stores *stores);
-Status stores_patch_if(Ctx *ctx, Stores *stores, const char *key, StorePatch patch, StoreTag *tag,
+Status stores_patch_if(Ctx *ctx, Stores *stores, const char *key, StorePatch patch,
                        bool *is_written);
 Status stores_erase(Ctx *ctx, Stores *stores, const char *key);
 Status stores_list(Ctx *ctx, Scope *scope, Stores *stores, const char *folder, StoreObjects *out);

@@ -225,7 +225,8 @@ int object_read_range(RemoteObject *object, void *out, size_t bytes, uint64_t of
     error = read_store(object, range);
     if (error)
         return error;
-    note_miss(object, range, true);
+    /* Copying each range would cost more than reading a few of a local file twice. */
+    note_miss(object, range, object->ranges->file == NULL);
     *done = range.bytes;
     return 0;
 }

@@ -15,17 +15,15 @@
 #include <stdio.h>
 
 /* Held during a conditional write. */
-#define TURN_NAME        "turn"
-#define TURN_POLL_NS     INT64_C(1000000)
-#define TURN_WAIT_NS     INT64_C(10000000000)
-#define DEPTH_MAX        16
+#define TURN_NAME      "turn"
+#define TURN_POLL_NS   INT64_C(1000000)
+#define TURN_WAIT_NS   INT64_C(10000000000)
+#define DEPTH_MAX      16
 /* Freeing space in a database's store takes conditional writes. Other writes leave room for them,
    and this file is given up if another program has filled the disk. */
-#define RESERVE_NAME     "reserve"
-#define RESERVE_BYTES    ((uint64_t)1 << 20)
-#define HEADROOM_BYTES   (4 * RESERVE_BYTES)
-#define FIRST_READ_BYTES ((size_t)256 << 10)
-#define LATER_READ_BYTES ((size_t)32 << 10)
+#define RESERVE_NAME   "reserve"
+#define RESERVE_BYTES  ((uint64_t)1 << 20)
+#define HEADROOM_BYTES (4 * RESERVE_BYTES)
 
 typedef struct DirectoryStore {
     Store store; /* first */
@@ -337,45 +335,30 @@ done:
     return st;
 }
 
-/* It does not ask for the size. After a stat, Linux gives the next write an exact time, and that
-   write's sync may then have to write the inode too. */
-static Status read_until_end(Ctx *ctx, File *file, StrBuf *out)
-{
-    Status st = OK;
-
-    for (size_t got = 1; got > 0 && out->len < STORE_SMALL_BYTES_MAX; out->len += got) {
-        size_t room = out->len ? LATER_READ_BYTES : FIRST_READ_BYTES;
-
-        TRY(file_read_some(ctx, file, strbuf_reserve(out, room), room, out->len, &got));
-    }
-done:
-    return st;
-}
-
 /* The file keeps its size and its blocks, so the sync need not wait for the file system's journal.
- */
-static Status patch_if(Ctx *ctx, Store *store, const char *name, StorePatch patch, StoreTag *tag,
-                       bool *is_written)
+   Nor is its size asked for: after a stat, Linux gives the next write an exact time, and that
+   write's sync may then have to write the inode too. */
+static Status patch_if(Ctx *ctx, Store *store, const char *name, StorePatch patch, bool *is_written)
 {
     Status st = OK;
     File *turn = NULL, *file = NULL;
-    StrBuf contents = {0};
+    char *found = mem_alloc(patch.preceding.len);
+    size_t found_bytes = 0;
 
+    ASSERT(patch.preceding.len > 0 && patch.preceding.len <= patch.offset);
     *is_written = false;
     TRY(await_turn(ctx, (DirectoryStore *)store, &turn));
     TRY(open_object(ctx, store, name, FILE_WRITE, &file));
-    TRY(read_until_end(ctx, file, &contents));
-    if (strcmp(tag_of(strbuf_str(&contents)).text, tag->text) != 0)
+    TRY(file_read_some(ctx, file, found, patch.preceding.len, patch.offset - patch.preceding.len,
+                       &found_bytes));
+    if (!str_equal(str_make(found, found_bytes), patch.preceding))
         goto done;
-    ASSERT(patch.offset + patch.bytes.len <= contents.len);
     TRY(file_write(ctx, file, patch.bytes.ptr, patch.bytes.len, patch.offset));
     TRY(file_sync_data(ctx, file));
-    memcpy(contents.ptr + patch.offset, patch.bytes.ptr, patch.bytes.len);
-    *tag = tag_of(strbuf_str(&contents));
     store_count(store, patch.bytes.len, 0);
     *is_written = true;
 done:
-    strbuf_free(&contents);
+    mem_free(found);
     file_close(file);
     file_close(turn);
     if (st != E_UNDEFINED_FILE)

@@ -38,6 +38,7 @@ typedef struct StoreVersions {
 typedef struct StorePatch {
     size_t offset;
     Str bytes;
+    Str preceding; /* what the object must have just before `offset` */
 } StorePatch;
 
 typedef struct StoreOps {
@@ -68,10 +69,10 @@ typedef struct StoreOps {
        with a slash, as far as the store allows. Adds those that remain to *out. */
     Status (*sweep_versions)(Ctx *ctx, Store *store, const char *prefix, bool deletes,
                              StoreVersions *out);
-    /* As put_if, but overwrites a part of an existing object, which has never been patched there.
-       get_tagged may return a part of the latest patch, and a crash may leave anything in its
-       place. NULL: the store cannot do that. */
-    Status (*patch_if)(Ctx *ctx, Store *store, const char *name, StorePatch patch, StoreTag *tag,
+    /* Overwrites a part of an existing object, which has never been patched there, if the preceding
+       bytes are as expected. The object's tag changes. get_tagged may return a part of the latest
+       patch, and a crash may leave anything in its place. NULL: the store cannot do that. */
+    Status (*patch_if)(Ctx *ctx, Store *store, const char *name, StorePatch patch,
                        bool *is_written);
 } StoreOps;
 
