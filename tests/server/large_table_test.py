@@ -179,6 +179,30 @@ def test_an_index_probe_reads_a_row_file(program):
         client.rows("REINDEX (VERIFY) INDEX coded_code_idx; REINDEX (VERIFY) INDEX coded_owner_idx")
 
 
+def test_probes_that_keep_seeking_in_the_row_store_move_an_index(program):
+    """The new entries are too few for a move by themselves, and a restart forgets how many they are."""
+    owners, added = ROWS // 8, 2000
+    flags = ("--memory-limit", "64MB", "--row-group-rows", "32000", "--autovacuum", "off")
+    with tempfile.TemporaryDirectory() as directory:
+        with Server(program, *flags, directory=directory) as server, Client(server) as client:
+            client.rows(f"""CREATE TABLE owned (id int PRIMARY KEY, owner int, filler text);
+                            INSERT INTO owned SELECT i, i % {owners} FROM generate_series(0, {ROWS - 1}) i;
+                            CREATE INDEX ON owned (owner);
+                            CREATE TABLE ballast WITH (tier = rows) AS SELECT repeat(md5(i::text), 30) FROM generate_series(1, 70000) i""")
+            client.rows("VACUUM")
+            client.rows(f"INSERT INTO owned SELECT -1 - i, i * {owners // added} FROM generate_series(0, {added - 1}) i")
+            client.rows("CHECKPOINT")
+        with Server(program, *flags, directory=directory) as server, Client(server) as client:
+            def probe():
+                found = client.value(f"""SELECT sum((SELECT count(*) FROM (SELECT id FROM owned WHERE owner = o LIMIT 20) ids))
+                                         FROM generate_series(0, {owners - 1}) o""")
+                expect(int(found) == ROWS + added, f"{found} entries")
+                return figures(client, "moves")[0]
+            expect(figures(client, "moves") == [0], "something has moved without readers")
+            wait_for(probe, "the move")
+            expect(probe() == probe() == 1, "more than the index has moved")
+
+
 def test_a_loaded_unique_index_finds_every_duplicate(program):
     """Entries are loaded in batches of 2,048."""
     with Server(program, "--row-group-rows", str(GROUP_ROWS)) as server, Client(server) as client:

@@ -8,7 +8,8 @@
 // each row that lies above the files, so a table is moved when few rows are new, too, once its long
 // scans have paid as much as the move costs: about a row merged for each that is written. Of two
 // unknown futures that is never much worse than the better one (the ski rental problem), and a
-// table that is written all the time and scanned now and then is left alone. The rows that a
+// table that is written all the time and scanned now and then is left alone. The short reads of an
+// index pay in the same way, with their seeks in tier 3. The rows that a
 // statement wrote before it became a bulk load follow at once: each look at a row of the files
 // would search among them first. A long move takes turns with the flushes that writers wait for.
 #include "storage/storage_core.h"
@@ -40,6 +41,8 @@
 #define REST_NS_MIN       INT64_C(250000000)
 #define LOOK_NS_MIN       INT64_C(250000000)
 #define LOOK_NS_MAX       INT64_C(16000000000)
+/* The syncs and the manifest of a move cost as much as writing so many index entries. */
+#define MOVE_PRICE_ROWS   65536
 /* A move precedes a flush if it spares that at least one in so many of the versions that it is for.
  */
 #define SPARED_SHARE      8
@@ -483,6 +486,7 @@ static bool is_movable(Storage *storage, const StorageTable *table, const RosTab
 typedef struct MoveOrder {
     RelationId relation;
     MoveKind kind;
+    bool is_eager;               /* few new rows are enough */
     bool precedes_flush;         /* which has chosen its layers already */
     uint64_t unflushed_versions; /* that need not be flushed if they are moved now */
     MoveRest rest;
@@ -506,7 +510,8 @@ static Status move_table(Ctx *ctx, Storage *storage, MoveOrder *order)
                  .scope = scope,
                  .kind = order->kind,
                  .first_segment = order->rest.segment,
-                 .is_eager = order->rest.is_eager || storage->mover.eager == relation,
+                 .is_eager =
+                     order->is_eager || order->rest.is_eager || storage->mover.eager == relation,
                  .lets_flush = !order->precedes_flush && order->kind != MOVE_ERASING};
 
     if (!storage->options.describe ||
@@ -883,6 +888,42 @@ bool storage_moves_wait(const Storage *storage)
     return false;
 }
 
+static uint64_t price_of_index(const RosTable *index)
+{
+    return index->rows_count + MOVE_PRICE_ROWS;
+}
+
+void storage_charge_index(Storage *storage, const RosTable *index, uint32_t entries)
+{
+    uint64_t before = atomic_fetch_add_explicit(index->news_met, entries, memory_order_relaxed);
+
+    if (before / price_of_index(index) == (before + entries) / price_of_index(index))
+        return;
+    mutex_lock(&storage->structure_mutex);
+    storage->nudged = true;
+    condition_broadcast(&storage->changed);
+    mutex_unlock(&storage->structure_mutex);
+}
+
+/* An index whose readers have paid for a move; 0: none. Whatever comes of it, they pay anew. */
+static RelationId paid_index(Storage *storage)
+{
+    Manifest *manifest = storage_manifest(storage);
+    RelationId found = 0;
+
+    for (uint32_t i = 0; i < manifest->tables_count && !found; i++) {
+        const RosTable *table = manifest->tables[i];
+
+        if (atomic_load(table->news_met) >= price_of_index(table) &&
+            ros_table_entries_schema(table)) {
+            atomic_store(table->news_met, 0);
+            found = table->relation;
+        }
+    }
+    manifest_unref(manifest);
+    return found;
+}
+
 bool storage_move_due(Storage *storage)
 {
     Mover *mover = &storage->mover;
@@ -902,8 +943,13 @@ bool storage_move_due(Storage *storage)
             return true;
         }
     }
-    RelationId scattered = storage->options.describe ? scattered_table(storage) : 0;
-    if (scattered)
-        try_move(storage, (MoveOrder){.relation = scattered});
-    return scattered != 0;
+    if (!storage->options.describe)
+        return false;
+    MoveOrder order = {.relation = paid_index(storage)};
+    order.is_eager = order.relation != 0;
+    if (!order.is_eager)
+        order.relation = scattered_table(storage);
+    if (order.relation)
+        try_move(storage, order);
+    return order.relation != 0;
 }

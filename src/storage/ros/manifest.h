@@ -37,7 +37,7 @@ typedef struct RosTable {
     _Atomic bool just_loaded; /* the rows written before the load began may follow it */
     uint64_t rows_count;
     uint64_t bytes;
-    _Atomic uint64_t *news_met; /* rows of the tiers above that long scans have woven in */
+    _Atomic uint64_t *news_met; /* what the tiers above have cost its readers, in merged rows */
 } RosTable;
 
 typedef struct Manifest {

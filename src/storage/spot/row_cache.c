@@ -10,15 +10,16 @@
 #include "os/thread.h"
 #include "storage/spot/sketch.h"
 
-#define BUCKETS_MIN    16u
-#define VICTIM_SAMPLES 5
-#define PREFETCHED_MAX 256u
+#define BUCKETS_MIN         16u
+#define REFUSALS_PER_VICTIM 8
+#define VICTIM_SAMPLES      5
+#define PREFETCHED_MAX      256u
 /* Of a part, the most that all prefetched rows, or any one row, may take. */
-#define SMALL_SHARE    8
-#define SKETCH_SHARE   12
-#define SKETCH_MAX     (1u << 20)
+#define SMALL_SHARE         8
+#define SKETCH_SHARE        12
+#define SKETCH_MAX          (1u << 20)
 /* Buckets and the allocator's rounding, for each entry. */
-#define OVERHEAD_BYTES 32
+#define OVERHEAD_BYTES      32
 
 typedef struct Entry {
     struct Entry *next;
@@ -40,6 +41,8 @@ typedef struct Part {
     uint32_t buckets_count, count, hand;
     size_t bytes, prefetched_bytes;
     Sketch sketch;
+    uint8_t victim_worth;    /* of the last victim that was chosen for an admission */
+    uint8_t refusals;        /* since then */
     uint32_t oldest, newest; /* they only grow */
     Entry *prefetched[PREFETCHED_MAX];
 } Part;
@@ -235,6 +238,12 @@ bool row_cache_get(RowCache *cache, Scope *scope, const RowProbe *probe, Str *ro
     return is_hit;
 }
 
+/* The margin allows for this very read, and for the sketch's overestimates. */
+static bool outweighs(const RowProbe *probe, uint8_t victim_worth)
+{
+    return probe->frequency > victim_worth + 1;
+}
+
 static bool admits_locked(RowCache *cache, Part *part, RowProbe *probe)
 {
     Entry *outdated = find(part, probe);
@@ -255,9 +264,14 @@ static bool admits_locked(RowCache *cache, Part *part, RowProbe *probe)
     probe->frequency = sketch_add(&part->sketch, probe->hash, ROW_FREQUENCY_MAX);
     if (probe->frequency < probe->frequency_min || !is_full)
         return probe->frequency >= probe->frequency_min;
-    /* The margin allows for this very read, and for the sketch's overestimates. */
-    Entry *victim = probe->frequency > 1 ? choose_victim(part) : NULL;
-    if (victim == NULL || probe->frequency <= worth(part, victim) + 1)
+    /* Choosing a victim misses the processor's cache, so the last one mostly stands in for it. */
+    if (!outweighs(probe, 0) ||
+        (!outweighs(probe, part->victim_worth) && ++part->refusals < REFUSALS_PER_VICTIM))
+        return false;
+    Entry *victim = choose_victim(part);
+    part->victim_worth = worth(part, victim);
+    part->refusals = 0;
+    if (!outweighs(probe, part->victim_worth))
         return false;
     evict(cache, part, victim);
     return true;

@@ -177,8 +177,7 @@ static void count_lookups(SpotRelation *relation, const SpotRead *read)
     if (before % JUDGED_LOOKUPS + read->lookups < JUDGED_LOOKUPS)
         return;
     uint64_t recent = hits - atomic_exchange(&relation->judged_hits, hits);
-    bool is_loss = relation->miss_ns < SLOW_MISS_NS &&
-                   recent * relation->miss_ns < (uint64_t)JUDGED_LOOKUPS * LOOKUP_NS;
+    bool is_loss = recent * relation->miss_ns < (uint64_t)JUDGED_LOOKUPS * LOOKUP_NS;
     uint32_t losses = relation->losses;
     losses = is_loss ? MIN(losses + 1, LOSSES_MAX) : losses - (losses > 0);
     relation->losses = losses;

@@ -61,6 +61,10 @@ Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *a
 void table_cache_file_row(const Snapshot *snapshot, const RosFile *file, const RowProbe *probe,
                           Str row);
 
+/* Rows above the files of an index have cost a reader as much as writing so many entries. Enough of
+   that makes the index move. */
+void storage_charge_index(Storage *storage, const RosTable *index, uint32_t entries);
+
 /* As storage_newest and storage_newer, in a view. */
 Status table_newest(Ctx *ctx, const StorageView *view, const KeyPlace *at, Timestamp above,
                     Timestamp *newest, bool *live);

@@ -4,11 +4,14 @@
 // merge has that is newer. Without the one the other is given as it comes. One thread a reader.
 #include "storage/table/table_news.h"
 #include "base/scratch.h"
+#include "storage/ros/entries.h"
 
 /* A scan pays as much for so many gathered rows as for one that it merges. */
 #define GATHERED_PER_MERGED 8u
 /* Reading a row group takes as long as merging news for one in so many of its rows. */
 #define MERGED_SHARE        64u
+/* A seek in tier 3 takes as long as writing so many index entries again. */
+#define ENTRIES_PER_SEEK    32u
 
 struct NewsReader {
     Scope *scope;
@@ -143,6 +146,14 @@ static void note_met(const NewsSpec *spec, uint32_t rows)
         atomic_fetch_add_explicit(spec->table->news_met, rows, memory_order_relaxed);
 }
 
+/* An index is cheap to write, so even its short reads can pay for a move. */
+static void note_seek(const Snapshot *snapshot, const RosTable *table, const TableMergeSpec *merge)
+{
+    if (!merge->skips_wos && view_asks_wos(snapshot->view, merge->floor) && table &&
+        ros_table_entries_schema(table))
+        storage_charge_index(snapshot->view->storage, table, ENTRIES_PER_SEEK);
+}
+
 Status news_open_on(Ctx *ctx, Scope *scope, NewsReader *reader, const Snapshot *snapshot,
                     const NewsSpec *spec, const Gathered *gathered)
 {
@@ -168,6 +179,7 @@ Status news_open_on(Ctx *ctx, Scope *scope, NewsReader *reader, const Snapshot *
                                             : gathered->count;
         note_met(spec, (reader->high - reader->low + patched) / GATHERED_PER_MERGED);
     }
+    note_seek(snapshot, spec->table, &merge);
     return table_merge_open(ctx, scope, snapshot, &merge, &reader->merge);
 }
 
