@@ -170,6 +170,17 @@ def test_a_narrow_range_replaces_the_index_of_a_large_tenant(program):
             expect(wanted and rows == wanted and read < 3000, f"{condition}: {len(rows)} of {read} rows")
 
 
+def test_the_extremes_of_a_very_large_tenant_take_few_rows(program):
+    with loaded(program, TICKETS + "; CREATE TABLE member AS SELECT 0 AS org; GRANT SELECT ON member TO app; SET app.org = 0") as (_, client):
+        names = {key: hashlib.md5(str(key).encode()).hexdigest() for key in range(2, ROWS + 1, 2)}
+        for policy in "org = current_setting('app.org')::int", "org IN (TABLE member)":
+            client.rows(f"ALTER POLICY own ON ticket USING ({policy})")
+            for condition, keys in ("true", list(names)), ("n < 50", [key for key in names if key % 97 < 50]):
+                last = max(names[key] for key in keys)
+                rows, read, _ = as_app(client, f"SELECT (max(name) = '{last}')::int FROM ticket WHERE org = 0 AND {condition}")
+                expect(rows == [(1,)] and read < 50, f"{policy}, {condition}: {rows} of {read} rows")
+
+
 def test_a_join_does_not_look_up_a_value_that_is_common_among_hidden_rows(program):
     with loaded(program, TICKETS + "; CREATE TABLE few AS SELECT generate_series(1, 9) AS state; GRANT ALL ON few TO app") as (_, client):
         client.rows("SET app.org = 7")

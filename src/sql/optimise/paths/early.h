@@ -118,9 +118,8 @@ Plan *early_search_extremes(Optimiser *o, Plan *probe, const Plan *whole,
 Plan *early_add_attempt(Optimiser *o, Plan *plan, const Goal *goal);
 /* Whether a policy hides that one of the plan's conditions may hold for very many rows. */
 bool early_doubts_tenant(Optimiser *o, const Plan *plan);
-/* For such a plan: if it runs too long, `few` is attempted, which reads about so many rows in
- * order.
- */
+/* For such a plan: `few` reads about so many rows in order. It is attempted briefly before the
+   plan, and at greater length if that runs too long. */
 Plan *early_try_for_tenant(Optimiser *o, Plan *plan, Plan *few, double rows);
 /* Whether it may read far, until rows pass a costly join, or conditions whose shares a policy
  * hides. */

@@ -257,7 +257,11 @@ Plan *early_try_for_tenant(Optimiser *o, Plan *plan, Plan *few, double rows)
     if (!early_can_repeat(few))
         return plan;
     take_inventory(&all, plan);
-    return order_if_common(&all, plan, few, least_work(&all, &(Goal){.rows = rows}), plan);
+    double least = least_work(&all, &(Goal){.rows = rows}), work = plan->cost * WORK_PER_COST;
+    Plan *whole = order_if_common(&all, plan, few, least, plan);
+
+    /* For a very large tenant, the order ends long before the plan has spent its budget. */
+    return work < least ? whole : attempt_before(o, few, work, whole);
 }
 
 bool early_is_guess(const Plan *stream)
