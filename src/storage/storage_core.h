@@ -137,7 +137,7 @@ struct Storage {
     Status flush_status;       /* of the last attempt */
     char *flush_message;
     uint64_t flushes_count;
-    uint64_t streamed_bytes[2];   /* of the columnar cache, at the last flush and the one before */
+    uint64_t uncached_bytes[2];   /* read past tier 2, by the last flush and the one before */
     LogPosition flushed_position; /* as in tier 3's meta */
     Timestamp flushed_ts;
     uint64_t tombstones_flushed; /* since the last full compaction */

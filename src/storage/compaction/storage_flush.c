@@ -21,7 +21,7 @@
 #define COMPACT_VERSIONS_MIN 100000
 #define LAYERS_COMFORTABLE   (LAYERS_MAX / 4 * 3)
 #define CACHE_SHARE_MIN      6
-/* While scans lack room, flushed layers keep only one in so many bytes of it. */
+/* While readers of files lack room, flushed layers keep only one in so many bytes of it. */
 #define CONTESTED_SHARE      4
 #define COMPACTION_BYTES_MAX ((uint64_t)64 << 30)
 
@@ -34,6 +34,13 @@ size_t storage_layers_bytes_locked(const Storage *storage)
     return bytes;
 }
 
+/* What scans and lookups have read from files so far, because tier 2 had no room for it. */
+static uint64_t uncached_bytes(const Storage *storage)
+{
+    return column_cache_streamed_bytes(storage->ros.cache) +
+           storage->ros.counters.row_file_read_bytes;
+}
+
 void storage_evict_locked(Storage *storage, ViewState **dead)
 {
     size_t bytes = storage_layers_bytes_locked(storage), heap_bytes = 0;
@@ -42,9 +49,8 @@ void storage_evict_locked(Storage *storage, ViewState **dead)
 
     room -= spot_share_room(storage->spot, room);
     size_t cache_min = room / CACHE_SHARE_MIN;
-    uint64_t streamed =
-        column_cache_streamed_bytes(storage->ros.cache) - storage->streamed_bytes[1];
-    size_t layers_max = streamed > room ? room / CONTESTED_SHARE : room - cache_min;
+    uint64_t uncached = uncached_bytes(storage) - storage->uncached_bytes[1];
+    size_t layers_max = uncached > room ? room / CONTESTED_SHARE : room - cache_min;
     *dead = NULL;
     while (storage->wos && (bytes > layers_max || storage->layers_count > LAYERS_COMFORTABLE)) {
         const Layer *oldest = &storage->layers[storage->layers_count - 1];
@@ -256,8 +262,8 @@ static void finish_locked(Storage *storage, const Flush *flush, Status st, const
     if (st == OK) {
         atomic_store(&storage->sweep_wanted, true); /* what moved instead can go */
         storage->flushes_count++;
-        storage->streamed_bytes[1] = storage->streamed_bytes[0];
-        storage->streamed_bytes[0] = column_cache_streamed_bytes(storage->ros.cache);
+        storage->uncached_bytes[1] = storage->uncached_bytes[0];
+        storage->uncached_bytes[0] = uncached_bytes(storage);
         storage->versions_flushed += flush->versions;
         storage->tombstones_flushed += flush->tombstones;
     }

@@ -11,7 +11,7 @@
 /* Reading a row group takes as long as merging news for one in so many of its rows. */
 #define MERGED_SHARE        64u
 /* A seek in tier 3 takes as long as writing so many index entries again. */
-#define ENTRIES_PER_SEEK    32u
+#define ENTRIES_PER_SEEK    64u
 
 struct NewsReader {
     Scope *scope;
