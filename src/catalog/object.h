@@ -218,8 +218,8 @@ typedef struct Table {
     const Column *columns; /* live columns, in order; dropped ones are only in older schemas */
     uint32_t next_column_id;
     Relation relation; /* schemas for storage; the current one: `columns`, then row_stamp.h */
-    /* The clustering key: the primary key given at creation; none: a hidden bigint row id. Its key
-       columns in order; key_columns_count 0 = hidden row id. */
+    /* The clustering key: the columns of the option order_by, then those of the primary key. With
+       key_columns_count 0 it is a hidden bigint row id. */
     uint32_t key_columns_count;
     const KeyColumn *key_columns;
     const uint32_t *key_column_at; /* positions in `columns` */

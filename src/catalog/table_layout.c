@@ -75,6 +75,8 @@ Status table_layout_set(Ctx *ctx, TableLayout *layout, Str name, Str value)
         hint = "It is a number from 1 to 1048576.";
     if (str_is(name, "bloom"))
         layout->bloom = value;
+    if (str_is(name, "order_by"))
+        layout->order_by = value;
     if (str_is(name, "expire_column"))
         layout->expire_column = value;
     if (str_is(name, "expire_after"))
@@ -121,6 +123,37 @@ bool table_layout_next_id(Str *ids, uint32_t *out)
         *ids = str_make(ids->ptr + length, ids->len - length);
     *out = id;
     return length > 0;
+}
+
+bool table_layout_has_id(Str ids, uint32_t id)
+{
+    for (uint32_t next; table_layout_next_id(&ids, &next);) {
+        if (next == id)
+            return true;
+    }
+    return false;
+}
+
+bool table_layout_lists_columns(Str name)
+{
+    return str_is(name, "bloom") || str_is(name, "order_by") || str_is(name, "shard_key") ||
+           str_is(name, "expire_column");
+}
+
+uint32_t table_order_count(const Table *table)
+{
+    uint32_t count = 0, id;
+
+    if (table->key_columns_count < 2 || table->options.len == 0)
+        return 0;
+    for (Str ids = table_layout(table->options).order_by; table_layout_next_id(&ids, &id);)
+        count++;
+    return count;
+}
+
+bool table_is_clustered(const Table *table)
+{
+    return table->key_columns_count > 0 && table_order_count(table) == 0;
 }
 
 TableLayout table_layout(Str options)

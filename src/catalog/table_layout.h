@@ -21,6 +21,7 @@ typedef struct TableLayout {
     bool names_compression; /* otherwise it is the default */
     uint32_t group_rows;    /* 0: as the node has it */
     Str bloom;              /* ids of the columns that have Bloom filters; in the options' memory */
+    Str order_by;           /* column ids, as `bloom` */
     bool is_sharded;        /* one of the next four is given */
     Str shard_key;          /* column ids, as `bloom` */
     uint32_t shards, replicas; /* 0: the default */
@@ -46,5 +47,12 @@ StorageTable index_in_columns(Scope *scope, const Storage *storage, const Table 
                               const Index *index);
 /* The next id of `bloom`; false at its end. */
 bool table_layout_next_id(Str *ids, uint32_t *out);
+bool table_layout_has_id(Str ids, uint32_t id);
+/* Whether the option's stored value is a list of column ids. */
+bool table_layout_lists_columns(Str name);
+/* How many columns of the table's key come from order_by. The rest are the primary key. */
+uint32_t table_order_count(const Table *table);
+/* Whether the table's key is its primary key, whose index then has no relation of its own. */
+bool table_is_clustered(const Table *table);
 
 #endif

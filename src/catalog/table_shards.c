@@ -20,8 +20,8 @@ ShardColumns table_shard_columns(const Table *table)
     ShardColumns columns = {0};
     uint32_t id;
 
-    for (; ids.len == 0 && columns.count < table->key_columns_count; columns.count++)
-        columns.at[columns.count] = table->key_column_at[columns.count];
+    for (uint32_t i = table_order_count(table); ids.len == 0 && i < table->key_columns_count; i++)
+        columns.at[columns.count++] = table->key_column_at[i];
     while (columns.count < TABLE_SHARD_COLUMNS_MAX && table_layout_next_id(&ids, &id)) {
         for (uint32_t i = 0; i < table->columns_count; i++) {
             if (table->columns[i].id == id)

@@ -16,7 +16,7 @@ typedef struct ShardColumns {
     uint32_t at[TABLE_SHARD_COLUMNS_MAX]; /* positions in the table; the rest are zeros */
 } ShardColumns;
 
-/* Those of shard_key, or else of the clustering key. */
+/* Those of shard_key, or else of the primary key if it is in the table's key. */
 ShardColumns table_shard_columns(const Table *table);
 /* For keys that consist of just those columns. */
 void table_shard_key(const Table *table, const ShardColumns *columns, ShardKey *out);

@@ -148,8 +148,7 @@ static void write_options(RowWriter *w, const Table *table, Str options)
         Str item = {options.ptr, length};
         const char *equals = memchr(item.ptr, '=', length);
         Str prefix = {item.ptr, equals ? (size_t)(equals + 1 - item.ptr) : 0};
-        if (table && (str_is(prefix, "bloom=") || str_is(prefix, "shard_key=") ||
-                      str_is(prefix, "expire_column=")))
+        if (table && equals && table_layout_lists_columns(str_make(prefix.ptr, prefix.len - 1)))
             item = bloom_option(writer_scope(w), table, prefix,
                                 (Str){item.ptr + prefix.len, length - prefix.len});
         array_push(writer_scope(w), &items,

@@ -5,6 +5,7 @@
 #include "catalog/external/external.h"
 #include "catalog/fill_time.h"
 #include "catalog/routine/language.h"
+#include "catalog/table_layout.h"
 #include "catalog/types/index_method.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -311,7 +312,7 @@ Status ddl_empty_table(Ddl *d, const Table *table)
     TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));
     for (uint32_t i = 0; i < table->indexes_count; i++) {
         Index index = *table->indexes[i];
-        index.clustered = index.primary && draft.key_count;
+        index.clustered = index.primary && table_is_clustered(&draft.table);
         index.relation_id =
             index.clustered ? draft.table.relation_id : sharding_index_relation(d, &draft.table);
         TRY(catalog_put(d->ctx, d->catalog, &index.object));

@@ -218,7 +218,8 @@ static Status drop_readers(Ddl *d, Oid table, uint32_t column_id, const AstAlter
             TRY(cascade_to(d, from, command,
                            scope_printf(d->scope, "constraint %s on table %s",
                                         from->indexes[i]->object.name.ptr, from->object.name.ptr)));
-        if (reads && from->indexes[i]->clustered)
+        if (reads &&
+            (from->indexes[i]->clustered || (from->indexes[i]->primary && from->key_columns_count)))
             TRY(alter_drop_clustering(d, table, from->indexes[i]));
         else if (reads)
             TRY(ddl_remove(d, catalog_by_oid(d->catalog, from->indexes[i]->object.oid)));

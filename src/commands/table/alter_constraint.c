@@ -265,7 +265,7 @@ Status alter_drop_constraint(Ddl *d, Oid table, const AstAlterCommand *command)
         if (!index->constraint || !str_equal(index->object.name, command->name))
             continue;
         TRY(ddl_drop_index_users(d, from, index, command->cascade));
-        if (index->clustered)
+        if (index->clustered || (index->primary && from->key_columns_count))
             return alter_drop_clustering(d, table, index);
         return ddl_remove(d, catalog_by_oid(d->catalog, index->object.oid));
     }

@@ -4,6 +4,7 @@
 // types, new columns, then constraints. The rows follow once, at the end (alter_rows.c). One
 // thread.
 #include "catalog/external/external.h"
+#include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/external/external_ddl.h"
@@ -14,6 +15,7 @@
 #include "commands/security/security_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
+#include "commands/table/declared_order.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
 #include "commands/table/rewrite.h"
@@ -158,15 +160,21 @@ static Status alter_options(Ddl *d, Oid oid, const AstAlterCommand *command)
     strbuf_append_str(&text, added);
     draft.table.options = str_copy(d->scope, strbuf_str(&text));
     const Table *from = alter_table_now(d, oid);
+    bool reorders = !str_equal(table_layout(from->options).order_by,
+                               table_layout(draft.table.options).order_by);
+    if (reorders)
+        TRY(ddl_draft_seal(d, &draft, false));
     bool rewrites = sharding_needs_rewrite(d, from, &draft);
+    if (reorders && !rewrites && table_primary_key(from)) {
+        ddl_draft_new_relation(d, &draft);
+        rewrites = true;
+    }
     d->defers_copy &= rewrites;
     if (!d->defers_copy)
         TRY(ddl_lock(d, oid, TABLE_ACCESS_EXCLUSIVE));
-    if (rewrites) {
-        TRY(ddl_rewrite(d, from, &draft, NULL));
-        goto done;
-    }
-    TRY(alter_put(d, &draft, false));
+    TRY(rewrites ? ddl_rewrite(d, from, &draft, NULL) : alter_put(d, &draft, false));
+    if (reorders)
+        declared_order_notify(d, &draft.table);
 done:
     strbuf_free(&text);
     return st;
@@ -501,7 +509,7 @@ static TableLock lock_of(const AstAlterCommand *command)
     }
 }
 
-/* Sets defers_copy if a column is widened online, or if new options may redistribute the rows. */
+/* Sets defers_copy if a column is widened online, or if new options may move the rows. */
 static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object, TableLock *out)
 {
     Status st = OK;
@@ -515,8 +523,9 @@ static Status choose_lock(Ddl *d, const AstAlterTable *ast, const Object *object
 
         if (!ddl_is_in_family(d, object->oid))
             TRY(alter_is_widening(d, (const Table *)object, command, &d->defers_copy));
-        d->defers_copy |= txn_can_shard(d->txn) && (command->kind == AST_ALTER_SET_OPTIONS ||
-                                                    command->kind == AST_ALTER_RESET_OPTIONS);
+        if (command->kind == AST_ALTER_SET_OPTIONS || command->kind == AST_ALTER_RESET_OPTIONS)
+            d->defers_copy =
+                txn_can_shard(d->txn) || ast_option_find(&command->options, "order_by");
     }
     *out = d->defers_copy ? TABLE_SHARE_UPDATE_EXCLUSIVE : strongest;
 done:

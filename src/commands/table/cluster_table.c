@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CLUSTER rewrites a table without a primary key in the order of an index. Other tables are always
-// stored in the order of their primary key. One thread.
+// stored in the order of their primary key, or of the option order_by. One thread.
 #include "catalog/acl.h"
 #include "catalog/incremental/incremental.h"
 #include "catalog/property/property.h"

@@ -3,6 +3,7 @@
 // CREATE TABLE: columns and LIKE clauses in the order in which they are written, then keys, then
 // CHECKs; the primary key becomes the order in which rows are stored. One thread.
 #include "base/map.h"
+#include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
 #include "commands/analyze/statistics_ddl.h"
 #include "commands/constraint/not_null_ddl.h"
@@ -10,6 +11,7 @@
 #include "commands/property/properties.h"
 #include "commands/stored/stored.h"
 #include "commands/table/column_tuning.h"
+#include "commands/table/declared_order.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_order.h"
 #include "commands/table/replace_table.h"
@@ -610,8 +612,9 @@ static Status put_table(CreateTable *t)
         const Table *now = (const Table *)catalog_by_oid(d->catalog, table->object.oid);
         TRY(catalog_put(
             d->ctx, d->catalog,
-            &ddl_new_index(d, now, spec, spec->primary && now->key_columns_count)->object));
+            &ddl_new_index(d, now, spec, spec->primary && table_is_clustered(now))->object));
     }
+    declared_order_notify(d, table);
     for (uint32_t i = 0; i < t->references.count; i++)
         TRY(ddl_add_foreign_key(d, table->object.oid, t->references.data[i].ast,
                                 t->references.data[i].column, false));

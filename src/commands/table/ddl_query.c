@@ -472,8 +472,13 @@ static ModifyPlan *insert_target(Ddl *d, const Table *table)
     bare->referrers_count = 0;
     bare->object.properties = (Str){0}; /* incremental views notice the new relation instead */
     for (uint32_t i = 0; i < table->indexes_count; i++) {
-        if (table->indexes[i]->clustered)
-            indexes[bare->indexes_count++] = table->indexes[i];
+        if (!table->indexes[i]->primary || table->key_columns_count == 0)
+            continue;
+        Index *key = scope_new(d->scope, Index);
+
+        *key = *table->indexes[i];
+        key->clustered = true; /* with order_by, its entries are built afterwards */
+        indexes[bare->indexes_count++] = key;
     }
     plan->kind = MODIFY_INSERT;
     plan->table = bare;

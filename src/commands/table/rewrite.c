@@ -8,6 +8,7 @@
 #include "catalog/fill_time.h"
 #include "catalog/former_table.h"
 #include "catalog/row_stamp.h"
+#include "catalog/table_layout.h"
 #include "commands/materialized.h"
 #include "commands/table/sharding.h"
 
@@ -161,7 +162,7 @@ static void renew_indexes(Ddl *d, Table *table)
                 columns[k].key.type = table->columns[at].type;
         }
         index->columns = columns;
-        index->clustered = index->primary && table->key_columns_count;
+        index->clustered = index->primary && table_is_clustered(table);
         index->relation_id =
             index->clustered ? table->relation_id : sharding_index_relation(d, table);
         indexes[i] = index;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A row's shard must follow from its key. If the primary key has the shard key's columns it does;
-// otherwise the table gets hidden row ids that end in the slot, and its primary key becomes a
-// separate index. See sharding.h.
+// A row's shard must follow from its key. If the primary key and order_by have the shard key's
+// columns it does; otherwise the table gets hidden row ids that end in the slot, and its primary
+// key becomes a separate index. See sharding.h.
 #include "commands/table/sharding.h"
 
 #include "catalog/acl.h"
@@ -42,7 +42,7 @@ RelationId sharding_index_relation(Ddl *d, const Table *table)
 
 // --- options ------------------------------------------------------------------------------------
 
-static Status key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out)
+static Status key_ids(Ddl *d, const TableDraft *draft, Str option, Str names, Str *out)
 {
     Status st = OK;
     uint32_t count = 0, positions[TABLE_SHARD_COLUMNS_MAX];
@@ -54,8 +54,8 @@ static Status key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out)
         uint32_t at = positions[count] =
             ddl_column_at(draft->columns.data, draft->columns.count, name);
         if (at == UINT32_MAX)
-            FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" named in shard_key does not exist",
-                 STR_ARGS(name));
+            FAIL(d->ctx, E_UNDEFINED_COLUMN, "column \"%.*s\" named in %.*s does not exist",
+                 STR_ARGS(name), STR_ARGS(option));
         TRY(ddl_check_key_type(d, draft->columns.data[at].type));
         for (uint32_t i = 0; i < count; i++)
             repeats |= positions[i] == at;
@@ -63,7 +63,8 @@ static Status key_ids(Ddl *d, const TableDraft *draft, Str names, Str *out)
     }
     if (count == 0 || repeats || str_trim(rest).len) {
         st = error_raise(d->ctx, E_INVALID_PARAMETER_VALUE,
-                         "invalid value for parameter \"shard_key\": \"%.*s\"", STR_ARGS(names));
+                         "invalid value for parameter \"%.*s\": \"%.*s\"", STR_ARGS(option),
+                         STR_ARGS(names));
         error_hint(d->ctx, "It is a list of 1 to %u different columns.", TABLE_SHARD_COLUMNS_MAX);
     }
     *out = str_from(ids);
@@ -76,8 +77,8 @@ Status sharding_stored_value(Ddl *d, const TableDraft *draft, const AstOption *o
     Status st = OK;
     bool is_on = false;
 
-    if (str_is(option->name, "shard_key"))
-        return key_ids(d, draft, *value, value);
+    if (str_is(option->name, "shard_key") || str_is(option->name, "order_by"))
+        return key_ids(d, draft, option->name, *value, value);
     if (str_is(option->name, "reference")) {
         st = ast_option_bool(d->ctx, option, &is_on);
         *value = is_on ? STR("true") : STR("false");
@@ -120,13 +121,14 @@ done:
     return st;
 }
 
-/* The draft as a table with these options, as far as table_shard_columns looks. */
-static Table outline_of(Ddl *d, const TableDraft *draft, Str options)
+/* The draft as a table with this shard key, as far as table_shard_columns looks. */
+static Table outline_of(Ddl *d, const TableDraft *draft, Str shard_key)
 {
     Table table = {.columns = draft->columns.data,
                    .columns_count = draft->columns.count,
                    .key_columns_count = draft->key_count,
-                   .options = options};
+                   .options =
+                       str_from(scope_printf(d->scope, "shard_key=%.*s", STR_ARGS(shard_key)))};
     uint32_t *key_at = scope_new_array(d->scope, uint32_t, draft->key_count + 1);
 
     for (uint32_t i = 0; i < draft->key_count; i++)
@@ -139,8 +141,8 @@ Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *opti
 {
     Status st = OK;
     TableLayout given = table_layout(strbuf_str(options));
-    Table own =
-        outline_of(d, draft, given.shard_key.len ? strbuf_str(options) : draft->table.options);
+    Str key = given.shard_key.len ? given.shard_key : table_layout(draft->table.options).shard_key;
+    Table own = outline_of(d, draft, key.len ? key : STR(""));
     const Table *other = NULL;
 
     TRY(find_table(d, name, &other));
@@ -174,18 +176,17 @@ done:
     return st;
 }
 
-/* The parent's shard key, by the ids that the partition has for the same columns. */
-static Str inherited_key(Ddl *d, const Table *parent, const TableDraft *draft)
+/* Columns of the parent, by the ids that the partition has for them. */
+static Str inherited_ids(Ddl *d, const Table *parent, const TableDraft *draft, Str parent_ids)
 {
-    ShardColumns key = table_shard_columns(parent);
     const char *ids = "";
 
-    for (uint32_t i = 0; i < key.count; i++) {
+    for (uint32_t id; table_layout_next_id(&parent_ids, &id);) {
         uint32_t at = ddl_column_at(draft->columns.data, draft->columns.count,
-                                    parent->columns[key.at[i]].name);
+                                    parent->columns[ddl_column_by_id(parent, id)].name);
 
         ASSERT(at != UINT32_MAX);
-        ids = scope_printf(d->scope, "%s%s%u", ids, i ? " " : "", draft->columns.data[at].id);
+        ids = scope_printf(d->scope, "%s%s%u", ids, *ids ? " " : "", draft->columns.data[at].id);
     }
     return str_from(ids);
 }
@@ -207,13 +208,16 @@ Status sharding_partition_options(Ddl *d, const AstCreateTable *ast, TableDraft 
     const Object *object = ddl_find(d, &((const AstTableRef *)ast->inherits.items[0])->name);
     const Table *parent = object && object->kind == OBJECT_TABLE ? (const Table *)object : NULL;
     TableLayout inherited = table_layout(parent ? parent->options : STR(""));
-    Str key = inherited.shard_key.len ? inherited_key(d, parent, draft) : STR("");
+    Str key = inherited_ids(d, parent, draft, inherited.shard_key);
+    Str order = inherited_ids(d, parent, draft, inherited.order_by);
     Str *options = &draft->table.options;
 
     if (key.len) /* colocate_with compares it with the other table's */
         add_option(d, options, "shard_key", key);
     TRY(ddl_options_text(d, &ast->options, draft, options));
     TableLayout own = table_layout(*options);
+    if (order.len && !own.order_by.len)
+        add_option(d, options, "order_by", order);
     if (own.is_reference)
         return OK;
     if (inherited.is_reference && !own.is_sharded && !ast_option_find(&ast->options, "reference"))
@@ -282,7 +286,7 @@ void sharding_choose(Ddl *d, TableDraft *draft)
     for (; may_cluster && draft->key_count < primary->columns_count; draft->key_count++)
         draft->key_ids[draft->key_count] = primary->columns[draft->key_count].column;
     while (shards && table_layout_next_id(&layout.shard_key, &id)) {
-        bool is_in_key = false;
+        bool is_in_key = table_layout_has_id(layout.order_by, id);
         for (uint32_t i = 0; i < draft->key_count; i++)
             is_in_key |= draft->key_ids[i] == id;
         draft->key_count = is_in_key ? draft->key_count : 0;
@@ -312,9 +316,10 @@ done:
     return st;
 }
 
-bool sharding_drop_column(Ddl *d, TableDraft *draft, uint32_t column_id)
+/* Takes a column out of the option `name`, whose value is `key`. False if it is not there. */
+static bool drop_listed(Ddl *d, TableDraft *draft, const char *name, Str key, uint32_t column_id)
 {
-    Str options = draft->table.options, key = table_layout(options).shard_key;
+    Str options = draft->table.options;
     const char *kept = "";
     bool is_in_key = false;
     uint32_t id;
@@ -333,16 +338,27 @@ bool sharding_drop_column(Ddl *d, TableDraft *draft, uint32_t column_id)
         size_t taken = item.len + (comma != NULL);
 
         rest = str_make(rest.ptr + taken, rest.len - taken);
-        if (!table_layout(item).shard_key.len)
+        if (key.ptr < item.ptr || key.ptr >= item.ptr + item.len)
             draft->table.options =
                 str_from(scope_printf(d->scope, "%.*s%s%.*s", STR_ARGS(draft->table.options),
                                       draft->table.options.len ? "," : "", STR_ARGS(item)));
     }
     if (*kept)
-        add_option(d, &draft->table.options, "shard_key", str_from(kept));
-    else if (!table_layout(draft->table.options).is_sharded) /* it must not become unsharded */
-        add_number(d, &draft->table.options, "replicas", TABLE_REPLICAS_DEFAULT);
-    return relation_is_sharded(draft->table.relation_id);
+        add_option(d, &draft->table.options, name, str_from(kept));
+    return true;
+}
+
+bool sharding_drop_column(Ddl *d, TableDraft *draft, uint32_t column_id)
+{
+    Str *options = &draft->table.options;
+    bool reorders = drop_listed(d, draft, "order_by", table_layout(*options).order_by, column_id) &&
+                    draft->key_count > 0;
+
+    if (!drop_listed(d, draft, "shard_key", table_layout(*options).shard_key, column_id))
+        return reorders;
+    if (!table_layout(*options).is_sharded) /* it must not become unsharded */
+        add_number(d, options, "replicas", TABLE_REPLICAS_DEFAULT);
+    return reorders || relation_is_sharded(draft->table.relation_id);
 }
 
 bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft)

@@ -7,12 +7,13 @@
 
 #include "commands/ddl_int.h"
 
-/* Turns the value of a sharding option into its stored form, which has no commas. */
+/* Turns the value of a sharding option, or of order_by, into its stored form, which has no commas.
+ */
 Status sharding_stored_value(Ddl *d, const TableDraft *draft, const AstOption *option, Str *value);
 /* Adds to `options` the shards, replicas and regions of the table `name`. */
 Status sharding_colocate(Ddl *d, const TableDraft *draft, Str name, StrBuf *options);
-/* Sets a new partition's options: the statement's, and those sharding options of its parent that
-   the statement does not override. */
+/* Sets a new partition's options: the statement's, and the sharding options and order_by of its
+   parent that the statement does not override. */
 Status sharding_partition_options(Ddl *d, const AstCreateTable *ast, TableDraft *draft);
 
 /* Before a draft with a new relation is sealed: whether it is sharded, and its clustering key. */
@@ -22,7 +23,8 @@ Status sharding_place(Ddl *d, const Object *object);
 /* For a draft whose options have changed: true if its rows must be written again. Then it has a new
    relation. */
 bool sharding_needs_rewrite(Ddl *d, const Table *from, TableDraft *draft);
-/* Takes the column out of the shard key. True if the rows must then be written again. */
+/* Takes the column out of the shard key and of order_by. True if the rows must then be written
+ * again. */
 bool sharding_drop_column(Ddl *d, TableDraft *draft, uint32_t column_id);
 /* A new relation for an index of the table. */
 RelationId sharding_index_relation(Ddl *d, const Table *table);

@@ -14,6 +14,7 @@
 #include "commands/retention/retention_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/stored.h"
+#include "commands/table/declared_order.h"
 #include "commands/table/index_method.h"
 #include "commands/table/index_order.h"
 #include "commands/table/sharding.h"
@@ -42,7 +43,7 @@ void ddl_draft_from(Ddl *d, const Table *table, TableDraft *out)
         array_push(d->scope, &out->columns, table->columns[i]);
     for (uint32_t i = 0; i < table->checks_count; i++)
         array_push(d->scope, &out->checks, table->checks[i]);
-    for (uint32_t i = 0; i < table->key_columns_count; i++)
+    for (uint32_t i = table_order_count(table); i < table->key_columns_count; i++)
         out->key_ids[out->key_count++] = table->columns[table->key_column_at[i]].id;
 }
 
@@ -75,22 +76,28 @@ Status ddl_draft_seal(Ddl *d, TableDraft *draft, bool new_schema)
         sharding_choose(d, draft);
     }
     Table *table = &draft->table;
-    KeyColumn *keys = scope_new_array(d->scope, KeyColumn, draft->key_count + 1);
-    uint32_t *key_at = scope_new_array(d->scope, uint32_t, draft->key_count + 1);
+    const uint32_t *key_ids;
+    uint32_t key_count;
+
+    Status st = declared_order_key(d, draft, &key_ids, &key_count);
+    if (st != OK)
+        return st;
+    KeyColumn *keys = scope_new_array(d->scope, KeyColumn, key_count + 1);
+    uint32_t *key_at = scope_new_array(d->scope, uint32_t, key_count + 1);
 
     table->columns = draft->columns.data;
     table->columns_count = draft->columns.count;
     table->checks = draft->checks.data;
     table->checks_count = draft->checks.count;
-    table->key_columns_count = draft->key_count;
-    for (uint32_t i = 0; i < draft->key_count; i++) {
-        key_at[i] = ddl_column_by_id(table, draft->key_ids[i]);
+    table->key_columns_count = key_count;
+    for (uint32_t i = 0; i < key_count; i++) {
+        key_at[i] = ddl_column_by_id(table, key_ids[i]);
         ASSERT(key_at[i] < table->columns_count);
         keys[i] = (KeyColumn){.type = table->columns[key_at[i]].type};
     }
     table->key_columns = keys;
     table->key_column_at = key_at;
-    Status st = new_schema ? add_row_schema(d, draft) : OK;
+    st = new_schema ? add_row_schema(d, draft) : OK;
     return st == OK && is_new_relation ? sharding_place(d, &table->object) : st;
 }
 
@@ -666,8 +673,7 @@ static Str requoted_column(Ddl *d, const TableDraft *draft, const AstOption *opt
     StrBuf quoted = {0};
 
     if (!option->value || !ast_is(option->value, AST_TYPE_NAME) ||
-        !(str_is(option->name, "bloom") || str_is(option->name, "shard_key") ||
-          str_is(option->name, "expire_column")) ||
+        !table_layout_lists_columns(option->name) ||
         ddl_column_at(draft->columns.data, draft->columns.count, value) == UINT32_MAX)
         return value;
     sql_quote_identifier(&quoted, value);

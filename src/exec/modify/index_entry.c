@@ -300,3 +300,21 @@ Status index_violation(RowWriter *writer, const Index *index, const Vector *cons
     strbuf_free(&text);
     return st;
 }
+
+Status primary_key_violation(RowWriter *writer, const Batch *rows, uint32_t row)
+{
+    const Table *table = writer->table;
+    const Index *primary = writer->clustered;
+
+    for (uint32_t i = 0; primary == NULL && i < writer->indexes_count; i++) {
+        if (writer->indexes[i].index->primary)
+            primary = writer->indexes[i].index;
+    }
+    ASSERT(primary && primary->columns_count <= table->key_columns_count);
+    uint32_t count = primary->columns_count, first = table->key_columns_count - count;
+    const Vector **values = scope_new_array(writer->worker->batch, const Vector *, count);
+
+    for (uint32_t i = 0; i < count; i++)
+        values[i] = &rows->columns[table->key_column_at[first + i]];
+    return index_violation(writer, primary, values, row);
+}

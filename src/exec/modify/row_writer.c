@@ -337,16 +337,11 @@ done:
 
 // --- inserting ----------------------------------------------------------------------------------
 
-static Status key_violation(RowWriter *writer, const Batch *rows, uint32_t row)
+/* With order_by, the primary key is an index like others. Every writer takes its entry before the
+   row's key, so that two inserts of one row cannot deadlock. */
+static bool has_declared_order(const RowWriter *writer)
 {
-    const Table *table = writer->table;
-    const Vector **values =
-        scope_new_array(writer->worker->batch, const Vector *, table->key_columns_count + 1);
-
-    ASSERT(writer->clustered);
-    for (uint32_t i = 0; i < table->key_columns_count; i++)
-        values[i] = &rows->columns[table->key_column_at[i]];
-    return index_violation(writer, writer->clustered, values, row);
+    return writer->table->key_columns_count > 0 && writer->clustered == NULL;
 }
 
 static Status check_reinsert(const RowWriter *writer, uint32_t row)
@@ -372,7 +367,7 @@ static Status insert_row(RowWriter *writer, const Batch *rows, uint32_t row)
     TRY(txn_insert(ctx, writer->txn, relation, key, bytes, &exists, &verdict));
     TRY(verdict_status(verdict));
     if (exists)
-        TRY(key_violation(writer, rows, row));
+        TRY(primary_key_violation(writer, rows, row));
     TRY(check_reinsert(writer, row));
 done:
     return st;
@@ -457,8 +452,12 @@ Status row_writer_insert(RowWriter *writer, const Batch *rows)
         TRY(row_load_insert(writer, rows, &loaded));
     if (loaded)
         goto done;
-    TRY(row_writer_insert_rows(writer, rows));
+    bool is_ordered = has_declared_order(writer);
+
+    TRY(is_ordered ? row_writer_encode_keys(writer, rows) : row_writer_insert_rows(writer, rows));
     TRY(row_writer_insert_entries(writer, rows));
+    if (is_ordered) /* the rows follow their entries */
+        TRY(row_writer_insert_rows(writer, rows));
     if (writer->referential)
         TRY(referential_added(writer->referential, rows, &writer->keys));
     writer->inserted += rows->rows_count;
@@ -479,12 +478,14 @@ static Status try_insert_row(RowWriter *writer, const Batch *rows, const Index *
 
     if (writer->table->key_columns_count == 0)
         return insert_row(writer, rows, 0);
+    if (has_declared_order(writer)) /* the row follows all its entries */
+        return OK;
     TRY(txn_insert(writer->worker->ctx, writer->txn, writer->table->relation_id,
                    byte_list_at(&writer->keys, 0), byte_list_at(&writer->rows, 0), &exists,
                    &verdict));
     TRY(verdict_status(verdict));
     if (exists && !may_conflict(writer, writer->clustered))
-        TRY(key_violation(writer, rows, 0));
+        TRY(primary_key_violation(writer, rows, 0));
     TRY(check_reinsert(writer, 0));
     *hit = exists ? writer->clustered : NULL;
 done:
@@ -729,6 +730,8 @@ Status row_writer_try_insert(RowWriter *writer, const Batch *rows, const Index *
         TRY(try_insert_in_turns(writer, rows, late_arbiter, hit));
     else
         TRY(try_insert_in_order(writer, rows, hit));
+    if (*hit == NULL && has_declared_order(writer))
+        TRY(insert_row(writer, rows, 0));
     count_rows(writer, USAGE_INSERTED, *hit == NULL);
     if (*hit == NULL)
         TRY(log_changes(writer, MODIFY_INSERT, rows));

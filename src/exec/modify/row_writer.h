@@ -56,7 +56,7 @@ typedef struct RowWriter {
     const Table *table;
     const ModifyPlan *plan;
     Txn *txn;
-    const Index *clustered; /* the primary key that orders the rows; NULL: hidden row ids */
+    const Index *clustered; /* the primary key that orders the rows; NULL: row ids, or order_by */
     uint32_t indexes_count;
     IndexWriter *indexes;
     Eval **checks;
@@ -174,6 +174,8 @@ Status index_evaluate(RowWriter *writer, IndexWriter *index, const Batch *rows);
 /* The entries of all rows of a batch, under the row keys, into keys/present. */
 Status index_entries(RowWriter *writer, IndexWriter *index, const Batch *rows,
                      const ByteList *row_keys);
+/* 23505 for a row whose key is taken. Every such key ends with the primary key. */
+Status primary_key_violation(RowWriter *writer, const Batch *rows, uint32_t row);
 /* 23505 about row `row` of the batch. */
 Status index_violation(RowWriter *writer, const Index *index, const Vector *const *values,
                        uint32_t row);

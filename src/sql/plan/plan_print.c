@@ -315,7 +315,9 @@ static const char *scan_type(PlanPrinter *p, const ScanPlan *scan)
                             scan->descending ? " Backward" : "");
     if (scan->method == SCAN_FULL && scan->branches.count)
         return "Adaptive Index Scan";
-    return scan->method == SCAN_KEY_RANGE ? "Tid Scan" : "Seq Scan";
+    if (scan->method != SCAN_KEY_RANGE)
+        return "Seq Scan";
+    return scan->table->key_columns_count ? "Range Scan" : "Tid Scan";
 }
 
 /* The name of the column the bounds' position `at` is about. */

@@ -41,18 +41,40 @@ static Status key_of_row(Ctx *ctx, Scope *scope, const RosTable *table, uint64_t
     return ros_file_key(ctx, scope, file, (uint32_t)row, out);
 }
 
+/* The number in the table of the first row of the key's row group, or with `after` of the next. */
+static uint64_t group_start(const RosTable *table, Str key, bool after)
+{
+    uint32_t at = ros_table_find(table, key);
+    const RosFile *file = table->segments[at].file;
+    uint32_t group = file ? ros_file_group_of_key(file, key) : UINT32_MAX;
+    uint64_t row = 0;
+
+    for (uint32_t i = 0; i < at; i++)
+        row += table->segments[i].file ? table->segments[i].file->rows_count : 0;
+    if (group == UINT32_MAX)
+        return row;
+    return row + file->groups[group].first_row + (after ? file->groups[group].rows_count : 0);
+}
+
 /* *count: at most so many cuts, then how many there are. */
 static Status split_files(Ctx *ctx, Scope *scope, const RosTable *table, KeyRange range, Str *cuts,
                           uint32_t *count)
 {
     Status st = OK;
     bool by_group = count_groups(table) >= WHOLE_GROUPS_MIN;
-    uint64_t parts = MIN((uint64_t)*count, table->rows_count / PART_ROWS_MIN) + 1;
+    uint64_t first = 0, end = table->rows_count;
     Str cut;
+
+    /* A narrow range of a large table is shared too, if it has whole row groups. */
+    if (by_group && range.low.len)
+        first = group_start(table, range.low, true);
+    if (by_group && range.has_high)
+        end = MAX(first, group_start(table, range.high, false));
+    uint64_t parts = MIN((uint64_t)*count, (end - first) / PART_ROWS_MIN) + 1;
 
     *count = 0;
     for (uint64_t part = 1; part < parts; part++) {
-        TRY(key_of_row(ctx, scope, table, table->rows_count * part / parts, by_group, &cut));
+        TRY(key_of_row(ctx, scope, table, first + (end - first) * part / parts, by_group, &cut));
         if (str_compare(cut, range.low) > 0 &&
             (!range.has_high || str_compare(cut, range.high) < 0) &&
             (*count == 0 || str_compare(cuts[*count - 1], cut) < 0))

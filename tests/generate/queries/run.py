@@ -35,6 +35,11 @@ SETTINGS = ["dbaspot.fast_paths = force", "dbaspot.fast_paths = force", "dbaspot
             "plan_cache_mode = force_custom_plan", "join_collapse_limit = 1", "dbaspot.query_threads = 1"]
 REFERENCE_SETTINGS = {"postgres": ["jit = off"], "plans": ["dbaspot.optimiser = off", "dbaspot.fast_paths = off"]}
 SWEDISH = "create database swedish template template0 locale_provider icu icu_locale 'sv'"
+# The key of each row then has its id twice, and the primary key is a separate index.
+REORDER = """do $$declare t regclass; begin
+    for t in select conrelid from pg_constraint where contype = 'p' and connamespace = 'public'::regnamespace loop
+        execute format('alter table %s set (order_by = id)', t);
+    end loop; end$$"""
 TIMEOUT = "statement_timeout = '1s'"
 
 
@@ -118,6 +123,8 @@ class Queries:
         steps = [step(some(schema.statements, ";\n"), role="setup", label="setup",
                       database=choices.pick(["postgres"] * 3 + list(self.our_connections)))]
         upkeep = ["analyze"] + ["vacuum", "vacuum", "checkpoint"] * (self.options.mode == "tiers")
+        if self.options.mode == "tiers" and choices.chance(25):
+            steps.append(step(REORDER, role="own"))
         for at in range(STEPS):
             if at % 10 == 0 and choices.chance(70):
                 steps.append(step(choices.pick(upkeep), role="own"))

@@ -17,7 +17,8 @@ class Changes(Definitions):
             self.alter_table: 30, self.rename: 8, self.drop: 6, self.alter_enum: 2, self.alter_domain: 3,
             self.alter_composite: 3, self.alter_sequence: 1, self.truncate: 2, self.detach: 2, self.attach: 1,
             self.refresh: 2, self.set_owner: 2, self.set_schema: 1, self.revoke: 1, self.alter_policy: 1,
-            self.replace_view: 1, self.comment: 1, self.key_from_index: 1, self.cluster: 1, self.reshard: 3})
+            self.replace_view: 1, self.comment: 1, self.key_from_index: 1, self.cluster: 1, self.reshard: 3,
+            self.reorder: 8})
 
     def cascade(self):
         return self.maybe(50, " CASCADE")
@@ -29,7 +30,9 @@ class Changes(Definitions):
         actions = {self.add_column: 6, self.drop_column: 4, self.retype: 9, self.swap: 2, self.column_property: 6,
                    self.add_constraint: 7, self.change_constraint: 5, self.switch: 2}
         parts = tuple(self.weighted(actions)(table) for _ in range(self.pick((1, 1, 1, 2, 2, 3))))
-        return [Step(f"ALTER TABLE {self.maybe(5, 'ONLY ')}{table.name} ", parts)]
+        unordered = [self.order_step(table, "RESET (order_by)")] if self.may_order(table) and any(
+            part.endswith("DROP NOT NULL") for part in parts) else []
+        return [*unordered, Step(f"ALTER TABLE {self.maybe(5, 'ONLY ')}{table.name} ", parts)]
 
     def other_column(self, table):
         """Every table keeps `id` as an integer."""
@@ -115,6 +118,21 @@ class Changes(Definitions):
         table = self.one_of(self.catalog.of_kind("r") if self.options.sharded else [])
         return [Step(f"ALTER TABLE {table.name} SET (shard_key = 'id')",
                      reference=f"ALTER TABLE {table.name} SET (fillfactor = 100)")]
+
+    @staticmethod
+    def may_order(table):
+        """Others can become partitions, and lose NOT NULL through their parent."""
+        return table.kind == "r" and table.name.startswith("t") and not table.parent
+
+    @staticmethod
+    def order_step(table, action):
+        return Step(f"ALTER TABLE {table.name} {action}", reference=f"ALTER TABLE {table.name} SET (fillfactor = 100)")
+
+    def reorder(self):
+        table = self.one_of(each for each in self.catalog.tables if self.may_order(each))
+        required = [column.name for column in table.columns if column.not_null]
+        names = dict.fromkeys(self.one_of(required) for _ in range(self.pick((1, 1, 2))))
+        return [self.order_step(table, f"SET (order_by = '{', '.join(names)}')" if self.chance(90) else "RESET (order_by)")]
 
     def truncate(self):
         tables = tuple(table.name for table in self.some(self.catalog.tables, 2)) or self.one_of(())
