@@ -158,8 +158,14 @@ void scope_set_budget(Scope *scope, size_t bytes_max)
 
 void scope_set_payer(Scope *root, Scope *payer)
 {
-    ASSERT(root->parent == NULL && scope_data_bytes(root) == 0);
+    size_t bytes = scope_data_bytes(root);
+
+    ASSERT(root->parent == NULL);
+    for (Scope *s = root->payer; s; s = s->payer)
+        atomic_fetch_sub_explicit(&s->data_bytes, bytes, memory_order_relaxed);
     root->payer = payer;
+    for (Scope *s = payer; s; s = s->payer)
+        atomic_fetch_add_explicit(&s->data_bytes, bytes, memory_order_relaxed);
 }
 
 size_t scope_data_bytes(const Scope *scope)

@@ -27,8 +27,8 @@ void scope_set_pool(Scope *scope, struct MemoryPool *pool);
 
 /* Bytes that scope_alloc_data may hand out in this scope and below it, 0 = no limit of its own. */
 void scope_set_budget(Scope *scope, size_t bytes_max);
-/* The data of an empty root scope counts against the budget of `payer` too, which must outlive it.
-   Roots of several threads may share a payer. */
+/* The data of a root scope counts against the budget of `payer` (NULL: none) too, which must
+   outlive it. Roots of several threads may share one. REQUIRES: no other thread uses the root. */
 void scope_set_payer(Scope *root, Scope *payer);
 /* Bytes handed out by scope_alloc_data (this scope and below it) or charged by hand. */
 size_t scope_data_bytes(const Scope *scope);

@@ -80,6 +80,7 @@ typedef struct ExecEnv {
     MemoryPool *memory; /* when it is short, operators spill earlier; may be NULL */
     const char *temp_dir;
     Files *temp_files;             /* where it lies */
+    struct TempSpace *temp_space;  /* NULL: its files are neither limited nor counted */
     struct OutsideFiles *outside;  /* keeps columns of files; NULL: they are read each time */
     struct ExecCounters *counters; /* EXPLAIN ANALYZE; NULL: not counted */
     ExecProgress *progress;        /* NULL: nobody asks */

@@ -6,7 +6,6 @@
 #include "exec/result_store.h"
 
 #include "base/array.h"
-#include "exec/temp_file.h"
 
 /* A batch is in memory, or `bytes` of the file from `at` on. */
 typedef struct StoredBatch {
@@ -21,16 +20,13 @@ typedef struct StoredBatch {
 struct ResultStore {
     Scope *scope;
     Scope *read_scope; /* the batch that was read last */
-    Files *files;
-    const char *temp_dir;
+    TempPlace place;
     size_t memory_max;
     size_t memory;
     uint64_t rows_count;
     SqlType *types;
     ARRAY(StoredBatch) batches;
-    File *file; /* NULL: none yet */
-    uint64_t file_bytes;
-    QuotaSpill quota;
+    TempFile *file;   /* NULL: none yet */
     uint64_t read_at; /* first row of the batch in read_scope; UINT64_MAX: none */
     Batch read;
 };
@@ -40,20 +36,16 @@ static void close_store(void *arg)
     ResultStore *store = arg;
 
     temp_file_close(store->file);
-    quota_spill_close(&store->quota);
 }
 
-ResultStore *result_store_new(Scope *scope, Files *files, const char *temp_dir, size_t memory_max,
-                              QuotaSpill quota)
+ResultStore *result_store_new(Scope *scope, TempPlace place, size_t memory_max)
 {
     ResultStore *store = scope_new(scope, ResultStore);
 
     *store = (ResultStore){.scope = scope,
                            .read_scope = scope_open(scope, "fetched rows"),
-                           .files = files,
-                           .temp_dir = temp_dir,
+                           .place = place,
                            .memory_max = memory_max,
-                           .quota = quota,
                            .read_at = UINT64_MAX};
     scope_defer(scope, close_store, store);
     return store;
@@ -96,16 +88,12 @@ static Status write_batch(Ctx *ctx, ResultStore *store, StoredBatch *stored)
 
     strbuf_init(&bytes);
     if (store->file == NULL)
-        TRY(temp_file_open(ctx, store->files, store->temp_dir, &store->file));
+        TRY(temp_file_open(ctx, &store->place, &store->file));
     for (uint32_t i = 0; i < stored->columns_count; i++)
         pack_column(&bytes, &stored->columns[i], stored->rows_count);
-    stored->at = store->file_bytes;
     stored->bytes = bytes.len;
     stored->columns = NULL;
-    TRY(quota_spill_grow(ctx, &store->quota, bytes.len));
-    if (bytes.len)
-        TRY(file_write(ctx, store->file, bytes.ptr, bytes.len, stored->at));
-    store->file_bytes += bytes.len;
+    TRY(temp_file_append(ctx, store->file, strbuf_str(&bytes), &stored->at));
 done:
     strbuf_free(&bytes);
     return st;
@@ -114,7 +102,7 @@ done:
 Status result_store_add(Ctx *ctx, ResultStore *store, const Batch *batch, uint32_t columns_count)
 {
     Status st = OK;
-    bool to_file = store->temp_dir && store->memory > store->memory_max;
+    bool to_file = store->place.dir && store->memory > store->memory_max;
     Scope *scope = to_file ? store->read_scope : store->scope;
     uint32_t rows = batch->rows_count;
     StoredBatch stored = {
@@ -183,7 +171,7 @@ static Status read_batch(Ctx *ctx, ResultStore *store, const StoredBatch *stored
                           scope_new_array(store->read_scope, Vector, stored->columns_count + 1)};
     TRY(scope_alloc_data(ctx, store->read_scope, MAX(stored->bytes, 1), &bytes));
     if (stored->bytes)
-        TRY(file_read(ctx, store->file, bytes, stored->bytes, stored->at));
+        TRY(temp_file_read(ctx, store->file, stored->at, bytes, stored->bytes));
     char *at = bytes;
     for (uint32_t i = 0; i < stored->columns_count; i++) {
         Vector *column = &store->read.columns[i];

@@ -6,16 +6,14 @@
 #ifndef DBASPOT_API_RESULT_STORE_H
 #define DBASPOT_API_RESULT_STORE_H
 
-#include "os/file_ops.h"
-#include "txn/quota.h"
+#include "exec/temp_file.h"
 #include "types/vector.h"
 
 typedef struct ResultStore ResultStore;
 
-/* Lives in `scope`, and is closed with it. `temp_dir` NULL: all stays in memory, charged to the
+/* Lives in `scope`, and is closed with it. Without a directory all stays in memory, charged to the
    scope's budget. */
-ResultStore *result_store_new(Scope *scope, Files *files, const char *temp_dir, size_t memory_max,
-                              QuotaSpill quota);
+ResultStore *result_store_new(Scope *scope, TempPlace place, size_t memory_max);
 /* Appends a copy of the batch's first columns. */
 Status result_store_add(Ctx *ctx, ResultStore *store, const Batch *batch, uint32_t columns_count);
 uint64_t result_store_rows(const ResultStore *store);

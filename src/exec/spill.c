@@ -9,7 +9,6 @@
 #include "base/compress.h"
 #include "base/memory.h"
 #include "exec/temp_file.h"
-#include "txn/quota.h"
 
 #define BLOCK_BYTES     (64u << 10)
 #define SPILL_BYTES_MIN ((size_t)256 << 10)
@@ -21,8 +20,7 @@
 struct SpillFile {
     const TupleLayout *layout;
     Query *query;
-    File *file;
-    QuotaSpill quota;
+    TempFile *file;
     StrBuf buffer; /* writing: what is not written yet; reading: bytes from `at` on */
     uint64_t bytes, plain_bytes;
     uint64_t rows;
@@ -61,16 +59,17 @@ static void close_file(void *arg)
     SpillFile *file = arg;
 
     temp_file_close(file->file);
-    quota_spill_close(&file->quota);
     strbuf_free(&file->buffer);
 }
 
-Status spill_open_unnamed(Worker *worker, File **out)
+Status spill_open_unnamed(Worker *worker, TempFile **out)
 {
     const ExecEnv *env = worker->query->env;
+    TempPlace place = {env->temp_files, env->temp_dir, env->temp_space,
+                       quota_spill_open(env->quota)};
 
     ASSERT(spill_is_possible(worker->query));
-    return temp_file_open(worker->ctx, env->temp_files, env->temp_dir, out);
+    return temp_file_open(worker->ctx, &place, out);
 }
 
 Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, SpillFile **out)
@@ -79,7 +78,6 @@ Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, 
 
     file->layout = layout;
     file->query = worker->query;
-    file->quota = quota_spill_open(worker->query->env->quota);
     strbuf_init(&file->buffer);
     scope_defer(scope, close_file, file);
     Status st = spill_open_unnamed(worker, &file->file);
@@ -112,9 +110,7 @@ Status spill_write_block(Ctx *ctx, SpillFile *file, Str block, uint64_t *at)
     }
     BlockHead head = {block.len, bytes};
     memcpy(packed, &head, sizeof head);
-    TRY(quota_spill_grow(ctx, &file->quota, sizeof head + bytes));
-    TRY(file_write(ctx, file->file, packed, sizeof head + bytes, file->bytes));
-    *at = file->bytes;
+    TRY(temp_file_append(ctx, file->file, str_make(packed, sizeof head + bytes), at));
     file->bytes += sizeof head + bytes;
     file->plain_bytes += block.len;
 done:
@@ -190,29 +186,17 @@ Status spill_rewind(Ctx *ctx UNUSED, SpillFile *file)
     return OK;
 }
 
-static Status read_exactly(Ctx *ctx, const SpillFile *file, uint64_t at, void *to, size_t bytes)
-{
-    Status st = OK;
-    size_t got;
-
-    TRY(file_read_some(ctx, file->file, to, bytes, at, &got));
-    if (got < bytes)
-        FAIL(ctx, E_DATA_CORRUPTED, "a temporary file ends before its time");
-done:
-    return st;
-}
-
 /* Reads the content of the block whose head lies at `at`. */
 static Status read_content(Ctx *ctx, const SpillFile *file, uint64_t at, BlockHead head, char *to)
 {
     Status st = OK;
 
     if (head.packed_bytes == head.bytes)
-        return read_exactly(ctx, file, at + sizeof head, to, head.bytes);
+        return temp_file_read(ctx, file->file, at + sizeof head, to, head.bytes);
     char *packed = mem_try_alloc(head.packed_bytes);
     if (!packed)
         FAIL(ctx, E_OUT_OF_MEMORY, "out of memory");
-    TRY(read_exactly(ctx, file, at + sizeof head, packed, head.packed_bytes));
+    TRY(temp_file_read(ctx, file->file, at + sizeof head, packed, head.packed_bytes));
     TRY(decompress_block(ctx, COMPRESSION_LZ4, str_make(packed, head.packed_bytes), to,
                          head.bytes));
 done:
@@ -226,7 +210,7 @@ Status spill_read_block(Ctx *ctx, const SpillFile *file, uint64_t at, Scope *sco
     BlockHead head;
     void *memory;
 
-    TRY(read_exactly(ctx, file, at, &head, sizeof head));
+    TRY(temp_file_read(ctx, file->file, at, &head, sizeof head));
     TRY(scope_alloc_data(ctx, scope, head.bytes, &memory));
     TRY(read_content(ctx, file, at, head, memory));
     *out = memory;
@@ -240,7 +224,7 @@ static Status read_block(Ctx *ctx, SpillFile *file)
     Status st = OK;
     BlockHead head;
 
-    TRY(read_exactly(ctx, file, file->read_at, &head, sizeof head));
+    TRY(temp_file_read(ctx, file->file, file->read_at, &head, sizeof head));
     TRY(read_content(ctx, file, file->read_at, head, strbuf_reserve(&file->buffer, head.bytes)));
     file->read_at += sizeof head + head.packed_bytes;
     file->buffer.len += head.bytes;

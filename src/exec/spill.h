@@ -11,7 +11,7 @@
 
 #define SPILL_PARTITIONS 32
 
-struct File;
+struct TempFile;
 typedef struct SpillFile SpillFile;
 
 /* True if the query has a place for temporary files. */
@@ -20,7 +20,7 @@ bool spill_is_possible(const Query *query);
 size_t spill_threshold(const Query *query);
 
 /* A temporary file that has no name. The caller gives it to temp_file_close. */
-Status spill_open_unnamed(Worker *worker, struct File **out);
+Status spill_open_unnamed(Worker *worker, struct TempFile **out);
 /* Closed with the scope. Tuples have the layout, and `header_bytes` of the owner's first. */
 Status spill_file_open(Worker *worker, Scope *scope, const TupleLayout *layout, SpillFile **out);
 /* `key` (may be empty) goes in front. */

@@ -28,6 +28,8 @@ typedef enum UsageCounter {
     USAGE_DEADLOCKS,
     USAGE_SESSIONS,
     USAGE_CHECKPOINTS,
+    USAGE_TEMP_FILES,
+    USAGE_TEMP_BYTES,
     /* Timestamps, of which the latest is kept. */
     USAGE_LAST_VACUUM,
     USAGE_LAST_ANALYZE,

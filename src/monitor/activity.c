@@ -26,6 +26,7 @@ struct Activity {
     Oid vacated;                  /* the database whose sessions it waits for; 0: none */
     _Atomic uint64_t transaction; /* 0: none */
     _Atomic int64_t transaction_start_us;
+    _Atomic bool is_queued;
     Mutex mutex; /* of what follows */
     ActivityState state;
     Oid role;
@@ -117,6 +118,11 @@ void activity_run(Activity *activity, Str text)
     mutex_unlock(&activity->mutex);
 }
 
+void activity_set_queued(Activity *activity, bool is_queued)
+{
+    activity->is_queued = is_queued;
+}
+
 void activity_rest(Activity *activity, ActivityState state, Oid role, const Settings *settings)
 {
     /* Only the session changes it: it may look without the mutex. */
@@ -198,6 +204,10 @@ static void put_wait(Scope *scope, TxnManager *txns, const Activity *activity, D
     const char *type = "Lock";
     const char *event = lock_wait_event(txn_manager_locks(txns), activity->owner.info->backend_pid);
 
+    if (activity->is_queued) {
+        type = "ResourceGroup";
+        event = "StatementQueue";
+    }
     if (event == NULL && activity->state != ACTIVITY_ACTIVE) {
         type = "Client";
         event = "ClientRead";

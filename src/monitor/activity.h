@@ -67,6 +67,8 @@ void activity_leave(Activity *activity); /* NULL allowed */
 void activity_run(Activity *activity, Str text);
 /* The request is done: the session waits for its client. */
 void activity_rest(Activity *activity, ActivityState state, Oid role, const Settings *settings);
+/* Its statement waits in the queue of its tenant or resource group. */
+void activity_set_queued(Activity *activity, bool is_queued);
 /* A transaction has begun, or ended (0, 0). */
 void activity_transaction(Activity *activity, uint64_t id, int64_t start_us);
 

@@ -21,9 +21,9 @@ typedef enum Question {
 
 /* The others are about the node itself, or only the leader counts them. */
 static const UsageCounter summed_counters[] = {
-    USAGE_CALLS,       USAGE_CALL_NS,    USAGE_CALL_SELF_NS, USAGE_SEQ_SCANS, USAGE_SEQ_ROWS,
-    USAGE_INDEX_SCANS, USAGE_INDEX_ROWS, USAGE_INSERTED,     USAGE_UPDATED,   USAGE_DELETED,
-    USAGE_COMMITS,     USAGE_ROLLBACKS,  USAGE_DEADLOCKS};
+    USAGE_CALLS,       USAGE_CALL_NS,    USAGE_CALL_SELF_NS, USAGE_SEQ_SCANS,  USAGE_SEQ_ROWS,
+    USAGE_INDEX_SCANS, USAGE_INDEX_ROWS, USAGE_INSERTED,     USAGE_UPDATED,    USAGE_DELETED,
+    USAGE_COMMITS,     USAGE_ROLLBACKS,  USAGE_DEADLOCKS,    USAGE_TEMP_FILES, USAGE_TEMP_BYTES};
 
 static Status ask(Ctx *ctx, Scope *scope, FigureSources node, Question question, Str rest,
                   ByteReader *answers)

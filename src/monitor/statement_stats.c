@@ -19,6 +19,7 @@
 /* Longer texts are shown by their beginning. */
 #define NORMALISE_MAX ((size_t)16 << 10)
 #define SHOWN_MAX     256u
+#define BLOCK_BYTES   8192u /* PostgreSQL's */
 
 typedef struct Counted {
     struct Counted *next;
@@ -151,6 +152,8 @@ static void add(StatementTally *to, const StatementTally *more)
     to->total_ms += more->total_ms;
     to->calls += more->calls;
     to->rows += more->rows;
+    to->temp_read_bytes += more->temp_read_bytes;
+    to->temp_written_bytes += more->temp_written_bytes;
 }
 
 static Group *group_of(StatementStats *stats, const StatementTally *tally, uint32_t *chain)
@@ -248,6 +251,8 @@ static void put_counted(StrBuf *out, const Counted *counted, size_t text_bytes_m
     bytes_put_u32(out, tally->database);
     bytes_put_u64(out, tally->calls);
     bytes_put_u64(out, tally->rows);
+    bytes_put_u64(out, tally->temp_read_bytes);
+    bytes_put_u64(out, tally->temp_written_bytes);
     put_real(out, tally->total_ms);
     put_real(out, tally->least_ms);
     put_real(out, tally->most_ms);
@@ -278,6 +283,8 @@ void statement_stats_merge(StatementStats *stats, ByteReader *encoded)
         tally.database = bytes_take_u32(encoded);
         tally.calls = bytes_take_u64(encoded);
         tally.rows = bytes_take_u64(encoded);
+        tally.temp_read_bytes = bytes_take_u64(encoded);
+        tally.temp_written_bytes = bytes_take_u64(encoded);
         tally.total_ms = take_real(encoded);
         tally.least_ms = take_real(encoded);
         tally.most_ms = take_real(encoded);
@@ -313,6 +320,8 @@ static void write_row(RowWriter *writer, const Counted *counted, bool allowed)
     writer_real(writer, tally->mean_ms);
     writer_real(writer, deviation);
     writer_int(writer, (int64_t)tally->rows);
+    writer_int(writer, (int64_t)((tally->temp_read_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES));
+    writer_int(writer, (int64_t)((tally->temp_written_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES));
     writer_end(writer);
 }
 

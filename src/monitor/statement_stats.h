@@ -19,6 +19,7 @@ typedef struct StatementTally {
     uint64_t hash; /* of the text */
     Oid role, database;
     uint64_t calls, rows;
+    uint64_t temp_read_bytes, temp_written_bytes;
     double total_ms, least_ms, most_ms;
     double mean_ms, squares; /* of the distances from the mean: Welford's way */
 } StatementTally;

@@ -35,8 +35,10 @@ struct OpenQuery {
 
 ResultStore *session_result_store(Session *session, Scope *scope)
 {
-    return result_store_new(scope, storage_files(session->node->storage), session->node->temp_dir,
-                            session_work_mem(session), quota_spill_open(tenancy_quota(session)));
+    TempPlace place = {storage_files(session->node->storage), session->node->temp_dir,
+                       tenancy_temp_space(session), quota_spill_open(tenancy_quota(session))};
+
+    return result_store_new(scope, place, session_work_mem(session));
 }
 
 static bool reads_shards(const Session *session, const PlannedStatement *statement)

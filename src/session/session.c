@@ -175,8 +175,10 @@ static void end_request(Session *session)
     Request *request = &session->request;
     Scope *scope = request->scope;
 
-    if (request->running)
+    if (request->running) {
         session_run_free(&request->run);
+        tenancy_end_statement(&session->tenancy);
+    }
     scope_reset(scope);
     memset(request, 0, offsetof(Request, run));
     request->scope = scope;
@@ -456,6 +458,7 @@ static void start_run(Session *session, Str text, const AstNode *ast)
 static void free_run(Session *session)
 {
     session_run_free(&session->request.run);
+    tenancy_end_statement(&session->tenancy);
     session->request.running = false;
     atomic_store_explicit(&session->progress.whole, 0, memory_order_relaxed);
     stop_timer(session);

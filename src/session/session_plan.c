@@ -297,6 +297,7 @@ void session_exec_env(Session *session, const Snapshot *snapshot, const Datum *p
         .memory = storage_pool(session->node->storage),
         .temp_dir = session->node->temp_dir,
         .temp_files = storage_files(session->node->storage),
+        .temp_space = tenancy_temp_space(session),
         .outside = storage_outside_files(session->node->storage),
         .usage = &session->usage.counters,
         .planner = session_planner(session),

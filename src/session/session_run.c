@@ -673,6 +673,12 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
     if (run->phase == RUN_PREPARE && (session_check_failed(session, run->ast) != OK ||
                                       session_audit_admit(session, run->ast) != OK))
         return RUN_FAILED;
+    if (UNLIKELY(session->tenancy.shared) && run == &session->request.run &&
+        run->phase == RUN_PREPARE) {
+        answer = session_answer(session, tenancy_admit(session, run->ast, on_pool));
+        if (answer != RUN_OK)
+            return answer;
+    }
     if (run->phase == RUN_PREPARE && ast_is(run->ast, AST_EXECUTE)) {
         answer = session_answer(session, session_execute_statement(session, run));
         if (answer != RUN_OK)

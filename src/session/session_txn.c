@@ -104,8 +104,7 @@ Status session_txn_ensure(Session *session)
     if (UNLIKELY(session->remotes == NULL))
         session->remotes = remote_transactions_new(session->scope);
     session->info.remotes = session->remotes;
-    if (session->tenancy.use)
-        tenancy_begin(session);
+    tenancy_begin(session);
     st = session_past_begin(session);
     session->lacks_past = st != OK;
 done:

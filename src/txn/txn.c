@@ -9,6 +9,7 @@
 #include "os/clock.h"
 #include "storage/write/load.h"
 #include "txn/frame.h"
+#include "txn/held_locks.h"
 #include "txn/rows/row_lock.h"
 #include "txn/undo.h"
 #include "txn/writer_id.h"
@@ -624,6 +625,11 @@ Status txn_lock_table(Ctx *ctx, Txn *txn, uint32_t object, TableLock mode, bool 
         txn->last_table = wanted;
 done:
     return st;
+}
+
+bool txn_may_hold_locks(const Txn *txn)
+{
+    return txn->owner.held_count > 0 || txn->last_table.mode != 0 || txn_has_written(txn);
 }
 
 uint64_t txn_releases(const Txn *txn)

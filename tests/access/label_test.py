@@ -98,7 +98,7 @@ def test_a_label_needs_the_privileges_of_the_functions(program):
                       {"attributes": {"": "x"}}, {"attributes": {"a": "b"}, "extra": 1}, {"limits": {"memory": "much"}}):
             fails(admin, label("acme", value), "22023")
         for sql, sqlstate in ((label("a_b", {"tenant": "a_b"}), "42602"), (label("boss", {"tenant": "boss"}), "42P17"),
-                              (label("spare", {"tenant": "yak"}), "42704"), (label("spare", {"limits": {"memory": "1GB"}}), "42704"),
+                              (label("spare", {"tenant": "yak"}), "42704"), (label("spare", {"limits": {"storage": "1GB"}}), "42704"),
                               (label("acme", {"attributes": {str(i): "" for i in range(257)}}), "54000"),
                               ("SECURITY LABEL ON ROLE acme IS '{'", "22P02"), ("SECURITY LABEL FOR selinux ON ROLE acme IS '{}'", "22023"),
                               ("SECURITY LABEL ON ROLE acme IS NULL", "42809"), ("SECURITY LABEL ON DATABASE acme IS '{}'", "0A000")):

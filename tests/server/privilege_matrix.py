@@ -266,6 +266,7 @@ INCREMENTAL = "CREATE MATERIALIZED VIEW {} WITH (incremental = on) AS SELECT n, 
 OWN_SETUP = ["CREATE TABLE open.aging (at date) WITH (expire_column = at, expire_after = '1 day'); CREATE TRIGGER h BEFORE "
              "DELETE ON open.aging FOR EACH ROW EXECUTE FUNCTION dbaspot_legal_hold(); ALTER TABLE open.aging OWNER TO owner",
              "VACUUM (ERASE)",
+             "CREATE ROLE reports", "SELECT dbaspot.set_resource_limit('reports', 'cpu_share', '10')",
              "SELECT dbaspot.create_tenant('acme'), dbaspot.set_user_attribute('owner', 'desk', '7')",
              "SET ROLE owner", INCREMENTAL.format("s.live"), "GRANT ALL ON s.live TO grantee, outsider",
              "GRANT SELECT ON s.live TO reader; RESET ROLE",
@@ -320,6 +321,7 @@ OWN_STATEMENTS = {
     "SELECT FROM dbaspot.spot WHERE table_name = 't'": READERS | {"outsider"},
     "TABLE dbaspot.identity_columns": {*ROLES, "read-only"},  # public, like pg_sequence
     **dict.fromkeys(each("SELECT dbaspot.{}", "create_tenant('new')", "set_tenant_limit('acme', 'memory', '1GB')",
+                         "set_resource_limit('spare', 'memory', '1GB')",
                          "set_role_tenant('spare', 'acme')", "set_user_attribute('spare', 'a', 'b')"), set()),
     """SECURITY LABEL FOR dbaspot ON ROLE spare IS '{"attributes": {"a": "b"}}'""": set(),
     "SELECT FROM pg_shseclabel WHERE label LIKE '%desk%'": OWNERS | {"read-only"},
@@ -327,6 +329,8 @@ OWN_STATEMENTS = {
     "SELECT dbaspot.user_attribute('desk'), dbaspot.request_attribute('protocol')": {*ROLES, "read-only"},
     "TABLE dbaspot.user_attributes": OWNERS | {"read-only"},
     "TABLE dbaspot.tenants": {"analyst"},
+    "TABLE dbaspot.resource_groups": {"analyst"},
+    "SELECT dbaspot.resource_group('spare')": {*ROLES, "read-only"},  # public, like pg_auth_members
     "TABLE dbaspot.tenant_objects": {*ROLES, "read-only"},  # public, like pg_roles
 }
 

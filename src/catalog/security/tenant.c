@@ -15,7 +15,7 @@
 #define SMALL_OBJECT_BYTES (1 << 20)
 
 static const char *const limit_properties[] = {
-#define TENANT_LIMIT(id, name, kind) [id] = PROPERTY_LIMIT name,
+#define TENANT_LIMIT(id, name, kind, of_groups) [id] = PROPERTY_LIMIT name,
 #include "catalog/security/tenant_limits.def"
 #undef TENANT_LIMIT
 };
@@ -71,6 +71,13 @@ int64_t tenant_limit(const Object *tenant, TenantLimit limit)
     const char *text = tenant_limit_text(tenant, limit);
 
     return text ? strtoll(text, NULL, 10) : 0;
+}
+
+uint32_t tenant_cpu_share(const Object *tenant)
+{
+    int64_t share = tenant_limit(tenant, TENANT_CPU_SHARE);
+
+    return share ? (uint32_t)share : TENANT_CPU_SHARE_DEFAULT;
 }
 
 const char *catalog_pinned_regions(const Catalog *catalog, Oid database)

@@ -7,8 +7,9 @@
 
 #include "catalog/property/property.h"
 
-#define PROPERTY_TENANT    "tenant"     /* the oid of the role's tenant */
-#define PROPERTY_LIMIT     "limit."     /* of a tenant: a name of tenant_limits.def follows */
+#define PROPERTY_TENANT "tenant" /* the oid of the role's tenant */
+#define PROPERTY_LIMIT \
+    "limit." /* of a tenant or resource group: a name of tenant_limits.def follows */
 #define PROPERTY_ATTRIBUTE "attribute." /* the attribute's name follows */
 
 /* A role's security label, and the keys of its JSON object. */
@@ -24,7 +25,7 @@
 #define TENANT_CPU_SHARE_DEFAULT 100
 
 typedef enum TenantLimit {
-#define TENANT_LIMIT(id, name, kind) id,
+#define TENANT_LIMIT(id, name, kind, of_groups) id,
 #include "catalog/security/tenant_limits.def"
 #undef TENANT_LIMIT
     TENANT_LIMITS_COUNT
@@ -38,6 +39,7 @@ Oid catalog_tenant_of(const Catalog *catalog, Oid oid);
 const char *tenant_limit_text(const Object *tenant, TenantLimit limit);
 /* 0: not set. */
 int64_t tenant_limit(const Object *tenant, TenantLimit limit);
+uint32_t tenant_cpu_share(const Object *tenant);
 /* The regions of the database's tenant, separated by blanks; NULL if it is not pinned. */
 const char *catalog_pinned_regions(const Catalog *catalog, Oid database);
 /* Takes the first region off such a list. */

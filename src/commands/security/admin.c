@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The catalog changes behind dbaspot.set_user_attribute() and the functions that manage tenants.
-// Each stores properties of a role.
+// The catalog changes behind dbaspot.set_user_attribute() and the functions that manage tenants and
+// resource groups. Each stores properties of a role.
 #include "commands/security/security_ddl.h"
 
 #include "catalog/security/tenant.h"
@@ -22,8 +22,10 @@ typedef enum LimitKind { LIMIT_COUNT, LIMIT_BYTES, LIMIT_REGIONS } LimitKind;
 static const struct {
     const char *name;
     LimitKind kind;
+    bool of_groups;
 } limits[] = {
-#define TENANT_LIMIT(id, name, kind) [id] = {name, kind},
+#define TENANT_LIMIT(id, name, kind, of_groups) [id] = {name, kind, of_groups},
+#include "catalog/predefined_roles.h"
 #include "catalog/security/tenant_limits.def"
 #undef TENANT_LIMIT
 };
@@ -171,31 +173,52 @@ done:
     return st;
 }
 
-static Status set_tenant_limit(Ddl *d, const AstAdminCall *ast)
+/* Of a tenant, or else of a role that thereby is a resource group. */
+static Status set_limit(Ddl *d, const Role *role, const Str *args)
 {
-    const Str *args = ast->args;
     Status st = OK;
     const char *value = NULL;
-    const Role *tenant;
+    Oid oid = role->object.oid;
+    bool is_tenant = role_tenant(&role->object) == oid;
     TenantLimit limit = 0;
 
-    TRY(find_tenant(d, args[0], &tenant));
-    Oid oid = tenant->object.oid;
     while (limit < TENANT_LIMITS_COUNT && !str_is(args[1], limits[limit].name))
         limit++;
-    if (limit == TENANT_LIMITS_COUNT) {
+    if (limit == TENANT_LIMITS_COUNT || !(is_tenant || limits[limit].of_groups)) {
         st = error_raise(d->ctx, E_UNDEFINED_OBJECT, "unrecognized limit \"%s\"", args[1].ptr);
-        error_hint(d->ctx, "The limits are the columns of dbaspot.tenants.");
+        error_hint(d->ctx, "The limits are the columns of dbaspot.%s.",
+                   is_tenant ? "tenants" : "resource_groups");
         goto done;
     }
     if (args[2].ptr)
         TRY(limits[limit].kind == LIMIT_REGIONS ? parse_regions(d, args[2], &value)
                                                 : parse_number(d, limit, args[2], &value));
-    TRY(put_property(d, tenant, PROPERTY_LIMIT, (Property){limits[limit].name, value}));
+    TRY(put_property(d, role, PROPERTY_LIMIT, (Property){limits[limit].name, value}));
     if (limit == TENANT_REGIONS && value) {
         TRY(ddl_check_tenant_residency(d, oid));
         TRY(d->bind->session->hooks->check_standbys(d->bind->session->session, d->ctx));
     }
+done:
+    return st;
+}
+
+static Status set_tenant_limit(Ddl *d, const AstAdminCall *ast)
+{
+    const Role *tenant;
+    Status st = find_tenant(d, ast->args[0], &tenant);
+
+    return st == OK ? set_limit(d, tenant, ast->args) : st;
+}
+
+static Status set_resource_limit(Ddl *d, const AstAdminCall *ast)
+{
+    Status st = OK;
+    const Role *role;
+
+    TRY(find_role(d, ast->args[0], &role));
+    if (predefined_role_by_oid(role->object.oid))
+        FAIL(d->ctx, E_RESERVED_NAME, "role name \"%s\" is reserved", ast->args[0].ptr);
+    TRY(set_limit(d, role, ast->args));
 done:
     return st;
 }
@@ -225,6 +248,7 @@ done:
 const AdminCall admin_call_set_user_attribute = {.run = set_user_attribute, .required = 2};
 const AdminCall admin_call_create_tenant = {.run = create_tenant, .required = 1};
 const AdminCall admin_call_set_tenant_limit = {.run = set_tenant_limit, .required = 2};
+const AdminCall admin_call_set_resource_limit = {.run = set_resource_limit, .required = 2};
 const AdminCall admin_call_set_role_tenant = {.run = set_role_tenant, .required = 1};
 
 Status ddl_admin_call(Ddl *d, const AstAdminCall *ast)

@@ -17,7 +17,8 @@ typedef struct AdminCall {
 } AdminCall;
 
 extern const AdminCall admin_call_set_user_attribute, admin_call_create_tenant,
-    admin_call_set_tenant_limit, admin_call_set_role_tenant, admin_call_set_authentication_rules;
+    admin_call_set_tenant_limit, admin_call_set_resource_limit, admin_call_set_role_tenant,
+    admin_call_set_authentication_rules;
 extern const AdminCall admin_call_create_model, admin_call_set_current_model, admin_call_drop_model,
     admin_call_grant_model, admin_call_revoke_model, admin_call_set_model_owner;
 /* As admin_call_create_model, but the name says which version it is. */

@@ -101,7 +101,7 @@ done:
 
 static Status set_limits(Ddl *d, Str role, Str values)
 {
-    return replace_properties(d, role, values, PROPERTY_LIMIT, &admin_call_set_tenant_limit);
+    return replace_properties(d, role, values, PROPERTY_LIMIT, &admin_call_set_resource_limit);
 }
 
 static Status set_attributes(Ddl *d, Str role, Str values)
@@ -175,7 +175,7 @@ done:
 
 static Status apply_label(Ddl *d, Str role, Str label)
 {
-    /* In this order: a role has members and limits only once it is a tenant. */
+    /* In this order: a role has members and a tenant's limits only once it is a tenant. */
     static const struct {
         const char *key;
         Status (*apply)(Ddl *d, Str role, Str value);

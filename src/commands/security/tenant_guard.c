@@ -4,7 +4,7 @@
 // change, so no statement can miss them.
 #include "commands/security/security_ddl.h"
 
-#include "catalog/security/tenant.h"
+#include "catalog/security/resource_group.h"
 #include "commands/acl/privilege.h"
 
 void tenant_enrol(Scope *scope, Object *role, Oid tenant)
@@ -97,6 +97,8 @@ static Status check_role(Ddl *d, const Role *before, const Role *after)
     if (tenant && (after->superuser || after->replication))
         FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION,
              "a role of a tenant cannot have SUPERUSER or REPLICATION");
+    if (tenant && !is_tenant && role_has_limits(any))
+        FAIL(d->ctx, E_INVALID_OBJECT_DEFINITION, "a role of a tenant cannot be a resource group");
     if (before && role_tenant(&before->object) != tenant)
         TRY(check_no_members(d, any));
     TRY(check_memberships(d, after));

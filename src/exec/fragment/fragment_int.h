@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The encoding of fragments. A request is the format, work_mem, the numbers of counters and of
-// shards, the plan, the runtime filters, its Routes if it fills an outbox, and the inputs. An input
-// is an InputForm and its bytes, and an output a FragmentOutput and its bytes. Both ends must run
-// the same release, which the format byte stands for.
+// The encoding of fragments. A request is the format, work_mem, temp_file_limit, the numbers of
+// counters and of shards, the plan, the runtime filters, its Routes if it fills an outbox, and the
+// inputs. An input is an InputForm and its bytes, and an output a FragmentOutput and its bytes.
+// Both ends must run the same release, which the format byte stands for.
 #ifndef DBASPOT_EXEC_FRAGMENT_FRAGMENT_INT_H
 #define DBASPOT_EXEC_FRAGMENT_FRAGMENT_INT_H
 

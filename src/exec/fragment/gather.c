@@ -22,6 +22,7 @@
 #include "exec/index/key_cursor.h"
 #include "exec/limit.h"
 #include "exec/scan.h"
+#include "exec/temp_file.h"
 #include "os/clock.h"
 #include "sql/plan/counters.h"
 #include "storage/sharded/remote_table.h"
@@ -98,6 +99,7 @@ static void take_counter(const ExecCounters *counters, ByteReader *reader)
     counter->device = device ? device : counter->device;
     counter->loops |= was_run;
     counter->rows += bytes_take_u64(reader);
+    counter->spilled_bytes += bytes_take_u64(reader);
     uint64_t ns = bytes_take_u64(reader), slowest = counter->remote_ns;
     counter->remote_ns = MAX(slowest, ns);
     for (int i = 0; i < TIER_COUNTS; i++)
@@ -172,6 +174,8 @@ static Status encode_common(Query *query, const Gather *self, Leg *leg)
     strbuf_init_in(out, query->scope);
     bytes_put_u8(out, FRAGMENT_FORMAT);
     bytes_put_u64(out, env->work_mem);
+    bytes_put_u64(out,
+                  (uint64_t)(env->temp_space ? env->temp_space->bytes_max : TEMP_SPACE_UNLIMITED));
     bytes_put_u32(out, env->counters ? env->counters->count : 0);
     bytes_put_u8(out, env->gpu);
     bytes_put_u8(out, env->gpu_hash);

@@ -6,7 +6,6 @@
 #include "exec/fragment/fragment_int.h"
 #include "exec/spill.h"
 #include "exec/temp_file.h"
-#include "os/file.h"
 
 #define CHUNK_BYTES_MIN ((size_t)4 << 10)
 #define CHUNK_BYTES_MAX ((size_t)256 << 10)
@@ -29,7 +28,7 @@ struct FragmentOutbox {
     ChunkList *lists;
     uint32_t lists_count;
     uint64_t rows, held_bytes, file_bytes;
-    File *file;
+    TempFile *file;
 };
 
 static void outbox_close(void *arg)
@@ -64,14 +63,14 @@ static size_t bytes_max(const Query *query)
 static Status seal_locked(Worker *worker, FragmentOutbox *outbox, ChunkList *list)
 {
     Status st = OK;
-    Chunk chunk = {.offset = outbox->file_bytes, .length = list->open.len};
+    Chunk chunk = {.length = list->open.len};
     void *copy;
 
     if (spill_is_possible(worker->query) &&
         outbox->held_bytes + chunk.length > bytes_max(worker->query)) {
         if (!outbox->file)
             TRY(spill_open_unnamed(worker, &outbox->file));
-        TRY(file_write(worker->ctx, outbox->file, list->open.ptr, chunk.length, chunk.offset));
+        TRY(temp_file_append(worker->ctx, outbox->file, strbuf_str(&list->open), &chunk.offset));
         outbox->file_bytes += chunk.length;
     } else {
         TRY(scope_alloc_data(worker->ctx, outbox->scope, chunk.length, &copy));
@@ -131,8 +130,8 @@ Status fragment_outbox_read(Ctx *ctx, FragmentOutbox *outbox, uint32_t list, uin
     if (chunk->bytes) {
         strbuf_append(out, chunk->bytes, chunk->length);
     } else {
-        TRY(file_read(ctx, outbox->file, strbuf_reserve(out, chunk->length), chunk->length,
-                      chunk->offset));
+        TRY(temp_file_read(ctx, outbox->file, chunk->offset, strbuf_reserve(out, chunk->length),
+                           chunk->length));
         out->len += chunk->length;
     }
 done:

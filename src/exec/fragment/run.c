@@ -7,6 +7,7 @@
 #include "exec/join/join_filter.h"
 #include "exec/node_time.h"
 #include "exec/scan.h"
+#include "exec/temp_file.h"
 #include "os/clock.h"
 #include "sql/plan/counters.h"
 #include "sql/plan/shard_limit.h"
@@ -183,6 +184,7 @@ static Status put_counters(Ctx *ctx, Run *run, const ExecCounters *counters)
         bytes_put_u8(out, counter->device);
         bytes_put_u8(out, counter->loops > 0);
         bytes_put_u64(out, counter->rows);
+        bytes_put_u64(out, counter->spilled_bytes);
         bytes_put_u64(out, counter->ns);
         for (int i = 0; i < TIER_COUNTS; i++)
             bytes_put_u64(out, counter->tiers[i]);
@@ -227,6 +229,7 @@ Status fragment_run(Ctx *ctx, Scope *scope, const ExecEnv *env, Str pieces, Str 
     Run run = {.query = query_new(ctx, own, &limited, NULL, NULL), .host = host, .pieces = pieces};
     uint8_t format = bytes_take_u8(&reader);
     size_t work_mem = bytes_take_u64(&reader);
+    int64_t temp_bytes_max = (int64_t)bytes_take_u64(&reader);
     ExecCounters counters = {.count = bytes_take_u32(&reader)};
     int64_t begin_ns = clock_mono_ns();
 
@@ -238,6 +241,8 @@ Status fragment_run(Ctx *ctx, Scope *scope, const ExecEnv *env, Str pieces, Str 
     counters.nodes = scope_new_array(own, ExecCounter, counters.count + 1);
     limited.counters = counters.count ? &counters : NULL;
     limited.work_mem = MIN(env->work_mem, work_mem);
+    limited.temp_space = scope_new(scope, TempSpace); /* the outbox outlives `own` */
+    limited.temp_space->bytes_max = temp_bytes_max;
     limited.io = &no_settings;
     limited.host = host;
     const Plan *plan = expand(&run, run.plan);

@@ -33,6 +33,7 @@ struct CpuAccount {
     _Atomic int64_t free_ns; /* when its use so far is paid for */
     int64_t seen_ns;         /* used_ns at the start of the period */
     double cores;            /* used in the last period */
+    bool is_exempt;
     AccountCounts counts;
 };
 
@@ -83,6 +84,11 @@ void cpu_account_set_share(CpuAccount *account, uint32_t share)
 {
     ASSERT(share > 0);
     account->share = share;
+}
+
+void cpu_account_exempt(CpuAccount *account)
+{
+    account->is_exempt = true;
 }
 
 int64_t cpu_account_used_ns(const CpuAccount *account)
@@ -144,7 +150,7 @@ static void adjust_locked(CpuShares *shares, int64_t elapsed_ns)
         round.used = a->cores;
         round.share = a->share;
         round.least = other ? other->cores / other->share : -1;
-        a->limit = cpu_share_next_limit(&round, a->limit);
+        a->limit = a->is_exempt ? 0 : cpu_share_next_limit(&round, a->limit);
     }
 }
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Divides the processor among accounts (tenants) by their shares. A thread charges its time to the
-// account that it works for. While the machine is saturated, an account that is ahead of another
-// active one gets a rate limit, and its threads wait at safe points. Any thread.
+// Divides the processor among accounts (tenants and resource groups) by their shares. A thread
+// charges its time to the account that it works for. While the machine is saturated, an account
+// that is ahead of another active one gets a rate limit, and its threads wait at safe points. Any
+// thread.
 #ifndef DBASPOT_EXEC_SHARE_CPU_SHARE_H
 #define DBASPOT_EXEC_SHARE_CPU_SHARE_H
 
@@ -15,6 +16,8 @@ typedef struct CpuAccount CpuAccount;
 CpuShares *cpu_shares_new(Scope *scope, uint32_t cores);
 CpuAccount *cpu_account_new(Scope *scope, CpuShares *shares);
 void cpu_account_set_share(CpuAccount *account, uint32_t share);
+/* Others give way to it by its share, but it never waits itself. Before its first use. */
+void cpu_account_exempt(CpuAccount *account);
 int64_t cpu_account_used_ns(const CpuAccount *account);
 /* Its next work has to wait, which an event loop must not do. */
 bool cpu_account_is_ahead(const CpuAccount *account);

@@ -144,6 +144,8 @@ void session_count_statement(Session *session, int64_t ns)
                           .database = session->database,
                           .calls = 1,
                           .rows = session->request.run.rows,
+                          .temp_read_bytes = session->tenancy.temp.read_bytes,
+                          .temp_written_bytes = session->tenancy.temp.written_bytes,
                           .total_ms = ms,
                           .least_ms = ms,
                           .most_ms = ms,

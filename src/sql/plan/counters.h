@@ -14,8 +14,9 @@ typedef struct ExecCounter {
     _Atomic uint64_t own_ns; /* of all threads, at this node */
     uint64_t ns;             /* elapsed, with what is below; known at the end */
     _Atomic(struct ExecCounter *) above;
-    TierCounts tiers;           /* of a scan: rows that it read, before its filters */
-    _Atomic uint64_t remote_ns; /* in a fragment: as `ns`, on the slowest data node */
+    TierCounts tiers;               /* of a scan: rows that it read, before its filters */
+    _Atomic uint64_t spilled_bytes; /* written to temporary files */
+    _Atomic uint64_t remote_ns;     /* in a fragment: as `ns`, on the slowest data node */
     _Atomic uint64_t sent_bytes, received_bytes; /* of a gather, as are these: */
     _Atomic uint64_t exchanged_bytes;            /* directly between data nodes */
     _Atomic uint32_t nodes, shards;              /* 0: it ran on the coordinator */

@@ -30,6 +30,7 @@ typedef struct Above {
     ExprList filter, gpu_filter;
     ExprList exprs;           /* computed from its rows: only their subqueries are shown */
     ARRAY(const Plan *) ctes; /* PLAN_CTE nodes */
+    bool hides_spills;        /* the line below stands for the same node */
 } Above;
 
 /* Adds the plan's node to the children of `parent`. */
@@ -248,6 +249,16 @@ static void print_tiers(PlanPrinter *p, const Plan *plan, ExplainNode *node)
     }
 }
 
+static void print_spills(PlanPrinter *p, const Plan *plan, ExplainNode *node)
+{
+    if (p->counters == NULL || plan->node_id >= p->counters->count)
+        return;
+    uint64_t bytes = p->counters->nodes[plan->node_id].spilled_bytes;
+
+    if (bytes)
+        add_number(p, node, "Bytes Spilled", (double)bytes, 0);
+}
+
 /* Adds a node with its numbers to the children of `parent`. */
 static ExplainNode *print_head(PlanPrinter *p, const Plan *plan, ExplainNode *parent,
                                const char *type, const Above *above)
@@ -261,6 +272,8 @@ static ExplainNode *print_head(PlanPrinter *p, const Plan *plan, ExplainNode *pa
     if (use == DEVICE_FAILED)
         add_text(p, node, "GPU Fallback", STR("CPU"));
     print_error(p, node);
+    if (above && !above->hides_spills)
+        print_spills(p, plan, node);
     return node;
 }
 
@@ -671,8 +684,11 @@ static void print_arms(PlanPrinter *p, const Plan *plan, ExplainNode *node)
 
 static void print_sort(PlanPrinter *p, const Plan *plan, ExplainNode *parent, const Above *above)
 {
+    Above limit = *above;
+
+    limit.hides_spills = true;
     if (plan->sort.limit || plan->sort.offset)
-        parent = print_head(p, plan, parent, "Limit", above);
+        parent = print_head(p, plan, parent, "Limit", &limit);
     bool merges = plan_merges_arms(plan);
     ExplainNode *node = print_head(p, plan, parent,
                                    merges                 ? "Merge Append"
