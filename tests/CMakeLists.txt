@@ -63,7 +63,7 @@ set_tests_properties("tools/discovery" PROPERTIES LABELS tidy TIMEOUT 60)
 
 # Parquet files exchanged with pyarrow and DuckDB, which tools/setup puts into build/venv.
 if(TARGET dbaspot)
-  foreach(name interop datasets table_files)
+  foreach(name interop datasets table_files dirty_files)
     add_test(NAME "parquet/${name}"
       COMMAND tests/parquet/${name}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")

@@ -10,17 +10,39 @@
 #define GZIP_WINDOW_BITS  (MAX_WBITS + 16) /* 16 more ask for gzip's header */
 #define GZIP_MEMORY_LEVEL 8
 #define PIECE_BYTES       (128u << 10)
+/* What zlib's documentation gives for these parameters. */
+#define INFLATE_BYTES     ((size_t)40 << 10)
+#define DEFLATE_BYTES     ((size_t)262 << 10)
+
+/* The memory that a library holds for a stream. */
+typedef struct Charge {
+    Scope *scope;
+    size_t bytes;
+} Charge;
 
 struct Decompressor {
+    Charge charge;
     ZSTD_DCtx *zstd; /* NULL: gzip */
     z_stream gzip;
+    bool is_bare;
     bool is_complete; /* what it has read ends with a whole member or frame */
 };
 
 struct Compressor {
+    Charge charge;
     ZSTD_CCtx *zstd; /* NULL: gzip */
     z_stream gzip;
 };
+
+static Status charge_up_to(Ctx *ctx, Charge *self, size_t bytes)
+{
+    if (bytes <= self->bytes)
+        return OK;
+    Status st = scope_charge(ctx, self->scope, bytes - self->bytes);
+    if (st == OK)
+        self->bytes = bytes;
+    return st;
+}
 
 // --- reading ------------------------------------------------------------------------------------
 
@@ -45,19 +67,30 @@ static bool is_zstd(Str head)
            (magic & ZSTD_MAGIC_SKIPPABLE_MASK) == ZSTD_MAGIC_SKIPPABLE_START;
 }
 
-Decompressor *decompressor_new(Scope *scope, Str head)
+/* Without `window_bits`, for zstd. */
+static Decompressor *new_decompressor(Scope *scope, int window_bits)
 {
-    bool is_gzip = head.len >= 2 && memcmp(head.ptr, "\x1f\x8b", 2) == 0;
-
-    if (!is_gzip && !is_zstd(head))
-        return NULL;
     Decompressor *self = scope_new(scope, Decompressor);
 
-    self->zstd = is_gzip ? NULL : ZSTD_createDCtx();
-    bool is_ready = is_gzip ? inflateInit2(&self->gzip, GZIP_WINDOW_BITS) == Z_OK : !!self->zstd;
+    self->charge.scope = scope;
+    self->is_bare = window_bits < 0;
+    self->zstd = window_bits ? NULL : ZSTD_createDCtx();
+    bool is_ready = window_bits ? inflateInit2(&self->gzip, window_bits) == Z_OK : !!self->zstd;
     ASSERT(is_ready && "out of memory");
     scope_defer(scope, free_decompressor, self);
     return self;
+}
+
+Decompressor *decompressor_new(Scope *scope, Str head)
+{
+    if (head.len >= 2 && memcmp(head.ptr, "\x1f\x8b", 2) == 0)
+        return new_decompressor(scope, GZIP_WINDOW_BITS);
+    return is_zstd(head) ? new_decompressor(scope, 0) : NULL;
+}
+
+Decompressor *decompressor_new_deflate(Scope *scope)
+{
+    return new_decompressor(scope, -MAX_WBITS);
 }
 
 static bool read_gzip(Decompressor *self, Str *in, uint32_t bytes, StrBuf *out)
@@ -92,18 +125,41 @@ static Status read_zstd(Ctx *ctx, Decompressor *self, Str *in, uint32_t bytes, S
         *in = str_make(in->ptr + from.pos, in->len - from.pos);
     out->len += to.pos;
     self->is_complete = result == 0;
-    return OK;
+    return charge_up_to(ctx, &self->charge, ZSTD_sizeof_DCtx(self->zstd));
 }
 
 Status decompressor_read(Ctx *ctx, Decompressor *self, Str *in, uint32_t bytes, StrBuf *out)
 {
+    if (self->is_complete && self->is_bare)
+        in->len = 0;
     if (self->is_complete && in->len == 0)
         return OK;
     if (self->zstd)
         return read_zstd(ctx, self, in, bytes, out);
     if (!read_gzip(self, in, bytes, out))
         return error_raise(ctx, E_DATA_CORRUPTED, "the gzip data is damaged or truncated");
-    return OK;
+    return charge_up_to(ctx, &self->charge, INFLATE_BYTES);
+}
+
+Status decompressor_read_all(Ctx *ctx, Decompressor *self, Str in, size_t bytes_max, Str *out)
+{
+    Status st = OK;
+    Charge charge = {.scope = self->charge.scope};
+    StrBuf *plain = scope_new(charge.scope, StrBuf);
+
+    ASSERT(in.len <= UINT32_MAX);
+    strbuf_init_in(plain, charge.scope);
+    while (in.len || !self->is_complete) {
+        TRY(ctx_check_cancel(ctx));
+        TRY(decompressor_read(ctx, self, &in, PIECE_BYTES, plain));
+        TRY(charge_up_to(ctx, &charge, plain->cap));
+        if (plain->len > bytes_max)
+            FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "the compressed data holds more than %zu MB",
+                 bytes_max >> 20);
+    }
+    *out = str_make(strbuf_c(plain), plain->len);
+done:
+    return st;
 }
 
 // --- writing ------------------------------------------------------------------------------------
@@ -132,6 +188,7 @@ Compressor *compressor_new(Scope *scope, Str name)
         return NULL;
     Compressor *self = scope_new(scope, Compressor);
 
+    self->charge.scope = scope;
     if (is_gzip) {
         is_ready = deflateInit2(&self->gzip, Z_DEFAULT_COMPRESSION, Z_DEFLATED, GZIP_WINDOW_BITS,
                                 GZIP_MEMORY_LEVEL, Z_DEFAULT_STRATEGY) == Z_OK;
@@ -194,6 +251,8 @@ Status compressor_write(Ctx *ctx, Compressor *self, Str in, bool is_last, StrBuf
                        : write_gzip(ctx, &self->gzip, piece, ends, out));
         in = piece.len < in.len ? str_make(in.ptr + piece.len, in.len - piece.len) : (Str){0};
     } while (in.len);
+    TRY(charge_up_to(ctx, &self->charge,
+                     self->zstd ? ZSTD_sizeof_CCtx(self->zstd) : DEFLATE_BYTES));
 done:
     return st;
 }

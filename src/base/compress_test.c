@@ -3,6 +3,7 @@
 // Every kind of compression gives back what it got; blocks that are cut, changed or said to be of
 // another size are errors, and nothing is written beyond the room given.
 #include "base/compress.h"
+#include "base/compress_stream.h"
 #include "base/memory.h"
 
 #include <setjmp.h>
@@ -102,12 +103,43 @@ static void names_are_known(void **state)
     assert_false(compress_by_name(STR("zip"), &kind));
 }
 
+static void streams_are_charged(void **state)
+{
+    static const char *const names[] = {"a.gz", "a.zst"};
+
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(names); i++) {
+        Scope *writing = scope_open(NULL, "writing"), *reading = scope_open(NULL, "reading");
+        Status expected = i % 2 ? E_OUT_OF_MEMORY : OK;
+        StrBuf packed = {0};
+        Str plain = STR("text");
+        Ctx ctx;
+
+        ctx_init(&ctx);
+        scope_set_budget(writing, i % 2 ? 1000 : 0);
+        scope_set_budget(reading, i % 2 ? 1000 : 0);
+        Compressor *compressor = compressor_new(writing, str_from(names[i / 2]));
+        assert_int_equal(compressor_write(&ctx, compressor, plain, true, &packed), expected);
+        Str in = strbuf_str(&packed);
+        StrBuf out = {0};
+        assert_int_equal(decompressor_read(&ctx, decompressor_new(reading, in), &in, 100, &out),
+                         expected);
+        assert_true(expected != OK || str_equal(strbuf_str(&out), plain));
+        strbuf_free(&out);
+        strbuf_free(&packed);
+        ctx_free(&ctx);
+        scope_close(writing);
+        scope_close(reading);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(blocks_come_back),
         cmocka_unit_test(damaged_blocks_are_errors),
         cmocka_unit_test(names_are_known),
+        cmocka_unit_test(streams_are_charged),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -187,7 +187,7 @@ Status file_bounds_admit(Ctx *ctx, const FileBounds *bounds, const ParquetFile *
         const ParquetSource *source = &sources[bound->column];
         if (source->kind != PARQUET_STORED) {
             *admitted =
-                source->kind == PARQUET_WIDENED || constant_may_hold(bound, &source->constant);
+                source->kind != PARQUET_CONSTANT || constant_may_hold(bound, &source->constant);
             continue;
         }
         uint32_t column = source->column;

@@ -7,13 +7,14 @@
 // Where only the least and greatest values matter, a footer that tells them stands for its row
 // group. Columns that are read again and again are kept (storage/outside.h). Workers share the
 // footers, but each opens the file that it reads: there may be more files than a process may have
-// open.
+// open. An Iceberg table lists its files, maps their columns, and names their deleted rows.
 #include "exec/file_scan.h"
 
 #include "base/array.h"
 #include "exec/builders.h"
 #include "exec/eval/eval.h"
 #include "exec/join/join_filter.h"
+#include "foreign/iceberg/scan.h"
 #include "os/store/external.h"
 #include "storage/outside.h"
 #include "types/cast.h"
@@ -21,11 +22,15 @@
 
 #include <math.h>
 
+/* Reading a delete file takes some memory, however small work_mem is. */
+#define DELETES_BYTES_MIN ((size_t)16 << 20)
+
 typedef struct KnownFile {
     GlobMatch match;
-    ParquetFile *file;      /* its File is closed */
-    ParquetSource *sources; /* by column of the plan */
-    OutsideFile *kept;      /* NULL: its columns are not */
+    ParquetFile *file;         /* its File is closed */
+    ParquetSource *sources;    /* by column of the plan */
+    OutsideFile *kept;         /* NULL: its columns are not */
+    const IcebergFile *listed; /* NULL outside an Iceberg table */
 } KnownFile;
 
 typedef struct GroupRef {
@@ -59,8 +64,9 @@ typedef struct FileColumn {
 typedef struct FilesState {
     Scope *scope; /* of the row group */
     uint32_t next_row, rows_count;
-    const GroupRef *told; /* not read: the footer gives its extremes, … */
-    uint32_t told_left;   /* … so many rows of them */
+    const GroupRef *told;    /* not read: the footer gives its extremes, … */
+    uint32_t told_left;      /* … so many rows of them */
+    const uint64_t *deleted; /* by row of the group; may be NULL */
     FileColumn *from;
     Vector *columns;
     uint32_t columns_count;
@@ -80,7 +86,21 @@ static void release_file(void *file)
     outside_file_unref(file);
 }
 
-static Status look_into(Query *query, FilesSource *self, GlobMatch match, const FileBounds *bounds)
+static Status find_source(Query *query, const ParquetSet *set, const KnownFile *known,
+                          uint32_t column, ParquetSource *out)
+{
+    if (column == set->columns_count) {
+        out->kind = PARQUET_CONSTANT;
+        return parquet_set_path(query->ctx, &known->match, &out->constant);
+    }
+    if (known->listed)
+        return iceberg_source(query->ctx, query->scope, known->listed, known->file, column, out);
+    return parquet_set_source(query->ctx, query->scope, set,
+                              &(ParquetMember){known->match, known->file}, column, out);
+}
+
+static Status look_into(Query *query, FilesSource *self, GlobMatch match, const IcebergFile *listed,
+                        const FileBounds *bounds)
 {
     Status st = OK;
     KnownFile *known = scope_new(query->scope, KnownFile);
@@ -88,18 +108,21 @@ static Status look_into(Query *query, FilesSource *self, GlobMatch match, const 
     bool admitted, truncates = self->plan->virtual_table.files->options.truncate_nanoseconds;
 
     known->match = match;
+    known->listed = listed;
+    TRY(ctx_check_cancel(query->ctx));
     TRY(external_open(query->ctx, &match, &from));
     TRY(parquet_open(query->ctx, query->scope, from, truncates ? PARQUET_TRUNCATE_NANOS : 0,
                      &known->file));
+    if (listed)
+        TRY(iceberg_check_file(query->ctx, listed, known->file));
     if (query->env->outside && !truncates) /* other queries must not find truncated values */
         known->kept = outside_files_get(query->env->outside, from, parquet_info(known->file));
     scope_defer(query->scope, release_file, known->kept);
     const Plan *plan = self->plan;
-    ParquetMember member = {match, known->file};
     known->sources = scope_new_array(query->scope, ParquetSource, plan->columns_count + 1);
     for (uint32_t i = 0; i < plan->columns_count; i++)
-        TRY(parquet_set_source(query->ctx, query->scope, plan->virtual_table.files, &member,
-                               plan->virtual_table.column_at[i], &known->sources[i]));
+        TRY(find_source(query, plan->virtual_table.files, known, plan->virtual_table.column_at[i],
+                        &known->sources[i]));
     for (uint32_t group = 0; group < parquet_info(known->file)->groups_count; group++) {
         TRY(file_bounds_admit(query->ctx, bounds, known->file, group, known->sources, &admitted));
         GroupRef ref = {known, group};
@@ -115,15 +138,22 @@ static Status files_prepare(Query *query, Source *source, uint32_t *morsels)
 {
     Status st = OK;
     FilesSource *self = (FilesSource *)source;
-    GlobMatches files;
-    FileBounds bounds;
+    const VirtualPlan *table = &self->plan->virtual_table;
+    IcebergScan scan = {.table = table->files->iceberg,
+                        .column_at = table->column_at,
+                        .deletes_bytes_max = MAX(query->env->work_mem, DELETES_BYTES_MIN)};
+    IcebergFiles listed = {0};
+    GlobMatches files = {0};
 
-    TRY(file_bounds_new(query, self->plan, &bounds));
-    TRY(parquet_set_files(query->ctx, query->scope, self->plan->virtual_table.files, &files));
-    for (uint32_t i = 0; i < files.count; i++) {
-        TRY(ctx_check_cancel(query->ctx));
-        TRY(look_into(query, self, files.data[i], &bounds));
-    }
+    TRY(file_bounds_new(query, self->plan, &scan.bounds));
+    if (scan.table)
+        TRY(iceberg_list_files(query->ctx, query->scope, &scan, &listed));
+    else
+        TRY(parquet_set_files(query->ctx, query->scope, table->files, &files));
+    for (uint32_t i = 0; i < listed.count; i++)
+        TRY(look_into(query, self, listed.data[i]->match, listed.data[i], &scan.bounds));
+    for (uint32_t i = 0; i < files.count; i++)
+        TRY(look_into(query, self, files.data[i], NULL, &scan.bounds));
     *morsels = self->groups.count;
 done:
     return st;
@@ -186,8 +216,15 @@ static bool is_value(const Datum *bound)
     }
 }
 
+static bool has_deletes(const GroupRef *ref)
+{
+    return ref->from->listed && iceberg_has_deletes(ref->from->listed);
+}
+
 static bool tells_extremes(const Plan *plan, const GroupRef *ref)
 {
+    if (has_deletes(ref))
+        return false;
     for (uint32_t i = 0; i < plan->columns_count; i++) {
         if (ref->from->sources[i].kind != PARQUET_STORED)
             return false;
@@ -243,7 +280,7 @@ static bool peek_columns(FilesState *state, const Plan *plan, const GroupRef *re
     return all;
 }
 
-/* Opens the file for the others. */
+/* Opens the file for the others, and for its deleted rows. */
 static Status open_columns(Worker *worker, FilesState *state, const Plan *plan, const GroupRef *ref)
 {
     Status st = OK;
@@ -254,6 +291,9 @@ static Status open_columns(Worker *worker, FilesState *state, const Plan *plan, 
     TRY(external_open(ctx, &ref->from->match, &from));
     scope_defer(state->scope, close_file, from);
     TRY(parquet_reopen(ctx, state->scope, ref->from->file, from, &file));
+    if (has_deletes(ref))
+        TRY(iceberg_find_deleted(ctx, state->scope, ref->from->listed, file, ref->group,
+                                 &state->deleted));
     for (uint32_t i = 0; i < plan->columns_count; i++) {
         uint32_t at = ref->from->sources[i].column;
         FileColumn *column = &state->from[i];
@@ -293,13 +333,14 @@ static Status files_begin(Worker *worker, Source *source, uint32_t morsel, void 
     if (state->told)
         goto done;
     state->next_row = 0;
+    state->deleted = NULL;
     state->rows_count = parquet_info(ref->from->file)->groups[ref->group].rows_count;
     for (uint32_t i = 0; i < plan->columns_count; i++) {
         state->from[i].source = &ref->from->sources[i];
         state->from[i].type = plan->columns[i].type;
         state->from[i].cursor = NULL;
     }
-    if (!peek_columns(state, plan, ref))
+    if (!peek_columns(state, plan, ref) || has_deletes(ref))
         TRY(open_columns(worker, state, plan, ref));
 done:
     return st;
@@ -353,6 +394,8 @@ static Status read_column(Worker *worker, FilesState *state, uint32_t at, uint32
     }
     if (!from->chunk) {
         TRY(parquet_cursor_read(worker->ctx, from->cursor, rows, out));
+        if (from->source->kind == PARQUET_RELABELED)
+            out->type = from->type;
         if (from->source->kind == PARQUET_WIDENED) {
             Vector stored = *out;
             TRY(cast_vector(worker->ctx, worker->batch, &stored, rows, from->type, false,
@@ -405,6 +448,18 @@ static void apply_joins(Worker *worker, FilesState *state, const Batch *batch, B
     }
 }
 
+static void drop_deleted(Worker *worker, const FilesState *state, Kept *kept)
+{
+    uint32_t *rows = scope_new_array(worker->batch, uint32_t, kept->count + 1), count = 0;
+
+    for (uint32_t i = 0; i < kept->count; i++) {
+        rows[count] = kept->rows ? kept->rows[i] : i;
+        count += !bitmap_get(state->deleted, state->next_row + rows[count]);
+    }
+    if (count < kept->count)
+        *kept = (Kept){.count = count, .rows = rows};
+}
+
 static void skip_late(FilesState *state, uint32_t rows)
 {
     for (uint32_t i = 0; i < state->columns_count; i++) {
@@ -422,7 +477,7 @@ static Status try_early(Worker *worker, const Plan *plan, FilesState *state, uin
     Batch left = batch;
 
     *out = (Kept){.count = rows};
-    if (state->filter == NULL && state->joins_count == 0)
+    if (state->filter == NULL && state->joins_count == 0 && state->deleted == NULL)
         goto done;
     for (uint32_t i = 0; i < plan->columns_count; i++) {
         if (!state->early[i])
@@ -432,6 +487,8 @@ static Status try_early(Worker *worker, const Plan *plan, FilesState *state, uin
         TRY(filter_run(worker, state->filter, &batch, &left, &out->rows));
     apply_joins(worker, state, &batch, &left, out);
     out->count = left.rows_count;
+    if (state->deleted)
+        drop_deleted(worker, state, out);
     if (out->count == 0) {
         skip_late(state, rows);
     } else if (out->rows) {

@@ -10,6 +10,7 @@ typedef struct ForeignParts {
     const Plan *plan;
     GlobMatches files;
     FileBounds bounds;
+    RejectScan rejects;
 } ForeignParts;
 
 typedef struct PartState {
@@ -25,6 +26,9 @@ static Status prepare(Query *query, Source *source, uint32_t *morsels)
                     ? foreign_files(query->ctx, query->scope, foreign, &self->files)
                     : file_bounds_new(query, self->plan, &self->bounds);
 
+    self->rejects = foreign->rejects;
+    if (self->rejects.rejects)
+        rejects_begin(&self->rejects);
     *morsels = MAX(self->files.count, 1);
     return st;
 }
@@ -42,11 +46,11 @@ static Status begin(Worker *worker, Source *source, uint32_t morsel, void **arg)
     scope_reset(state->scope);
     state->scan = (ForeignScan){.source = table->foreign,
                                 .file = self->files.count ? &self->files.data[morsel] : NULL,
-                                .column_at = table->column_at,
-                                .columns_count = self->plan->columns_count,
+                                .rejects = self->rejects,
                                 .bounds = self->bounds,
                                 .io = *worker->query->env->io};
-    return table->foreign->reader->start(worker->ctx, state->scope, &state->scan);
+    return foreign_start(worker->ctx, state->scope, &state->scan, table->column_at,
+                         self->plan->columns_count);
 }
 
 static Status next(Worker *worker, Source *source UNUSED, void *state, Batch *out)

@@ -1,14 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What all readers share: options, file patterns, and converting rows of text to vectors; see
-// foreign.h.
+// What all readers share: options, file patterns, column names, and the columns that come from
+// paths. See foreign.h.
 #include "foreign/foreign.h"
 
+#include "base/hash.h"
 #include "base/map.h"
 #include "os/store/external.h"
+#include "storage/parquet/partition.h"
 
-#define BATCH_BYTES_MAX      ((size_t)4 << 20)
 #define IDENTIFIER_BYTES_MAX ((size_t)63)
+
+static ForeignSession *(*find_session)(void *session);
+
+void foreign_register_session(ForeignSession *(*find)(void *session))
+{
+    find_session = find;
+}
+
+ForeignSession *foreign_session(const SessionInfo *info)
+{
+    return find_session && info && info->session ? find_session(info->session) : NULL;
+}
 
 static Str whole_characters(Str text, size_t bytes_max)
 {
@@ -83,20 +96,165 @@ Status foreign_option_number(Ctx *ctx, Scope *scope, const ForeignSource *source
     return st;
 }
 
-Status foreign_describe(Ctx *ctx, Scope *scope, ForeignSource *source)
+void foreign_sample_date(const ForeignSource *source, ForeignColumn *column, Str text)
+{
+    char iso[DATE_TEXT_BYTES];
+
+    column->has_sample = true;
+    if (source->date_pattern && !column->misses_date)
+        column->misses_date = !date_pattern_read(source->date_pattern, text, iso);
+    if (source->timestamp_pattern && !column->misses_timestamp)
+        column->misses_timestamp = !date_pattern_read(source->timestamp_pattern, text, iso);
+}
+
+bool foreign_choose_pattern(const ForeignSource *source, ForeignColumn *column)
+{
+    Oid type = column->type.oid;
+
+    if (source->is_declared) {
+        if (type == OID_DATE)
+            column->pattern = source->date_pattern;
+        else if (type == OID_TIMESTAMP || type == OID_TIMESTAMPTZ)
+            column->pattern = source->timestamp_pattern;
+    } else if (column->has_sample) {
+        if (source->date_pattern && !column->misses_date)
+            column->pattern = source->date_pattern;
+        else if (!column->misses_timestamp)
+            column->pattern = source->timestamp_pattern;
+        if (column->pattern)
+            column->type = sql_type(column->pattern->type);
+    }
+    return column->pattern != NULL;
+}
+
+static Status check_options(Ctx *ctx, const ForeignSource *source)
 {
     const ForeignReader *reader = source->reader;
+    const char *more = reader->path_options ? reader->path_options : "";
 
     for (uint32_t i = 0; i < source->options.count; i++) {
         const char *name = source->options.data[i].name;
-        if (foreign_lists_option(reader->options, name))
+        if (foreign_lists_option(reader->options, name) || foreign_lists_option(more, name))
             continue;
         error_raise(ctx, E_UNDEFINED_FUNCTION, "%s has no parameter \"%s\"", reader->name, name);
-        error_hint(ctx, "Its parameters are: %s.", reader->options);
+        error_hint(ctx, "Its parameters are: %s%s%s.", reader->options, *more ? ", " : "", more);
         return E_UNDEFINED_FUNCTION;
     }
+    return OK;
+}
+
+/* The same for each attempt of a statement to read this source. */
+static uint64_t rejects_key(const ForeignSource *source)
+{
+    uint64_t key = (uint64_t)source->session->statement_start_us;
+
+    for (uint32_t i = 0; i < source->locations.count; i++)
+        key = hash_combine(key, hash_str(source->locations.data[i]));
+    for (uint32_t i = 0; i < source->options.count; i++) {
+        key = hash_combine(key, hash_str(str_from(source->options.data[i].name)));
+        key = hash_combine(key, hash_str(str_from(source->options.data[i].value)));
+    }
+    for (uint32_t i = 0; i < source->columns.count; i++)
+        key = hash_combine(key, source->columns.data[i].type.oid);
+    return key;
+}
+
+static Status read_shared_options(Ctx *ctx, Scope *scope, ForeignSource *source)
+{
+    Status st = OK;
+    int64_t unites = false, stores = false, limit = 0;
+    const char *date = foreign_option(source, "dateformat");
+    const char *timestamp = foreign_option(source, "timestampformat");
+
+    TRY(foreign_option_number(ctx, scope, source, "union_by_name", OID_BOOL, &unites));
+    TRY(foreign_option_number(ctx, scope, source, "store_rejects", OID_BOOL, &stores));
+    int64_t skips = stores;
+    TRY(foreign_option_number(ctx, scope, source, "ignore_errors", OID_BOOL, &skips));
+    TRY(foreign_option_number(ctx, scope, source, "rejects_limit", OID_INT8, &limit));
+    if (stores && !skips)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "store_rejects contradicts ignore_errors => false");
+    if (limit < 0 || (limit && !stores))
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "rejects_limit %s",
+             limit < 0 ? "must not be negative" : "needs store_rejects => true");
+    source->unites_names = unites;
+    source->skips_errors = skips;
+    if (stores && foreign_session(source->session))
+        source->rejects = (RejectScan){.rejects = foreign_session(source->session)->rejects,
+                                       .key = rejects_key(source),
+                                       .limit = (uint64_t)limit};
+    if (date)
+        TRY(date_pattern_new(ctx, scope, date, OID_DATE, &source->date_pattern));
+    if (timestamp)
+        TRY(date_pattern_new(ctx, scope, timestamp, OID_TIMESTAMP, &source->timestamp_pattern));
+done:
+    return st;
+}
+
+static bool has_column(const ForeignSource *source, Str name)
+{
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        if (str_equal(source->columns.data[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+/* A stored column hides a key of the same name. */
+static Status add_partition_keys(Ctx *ctx, Scope *scope, ForeignSource *source)
+{
+    Status st = OK;
+    int64_t is_wanted = false;
+    GlobMatches files;
+
+    TRY(foreign_option_number(ctx, scope, source, "hive_partitioning", OID_BOOL, &is_wanted));
+    if (!is_wanted)
+        return OK;
+    TRY(foreign_files(ctx, scope, source, &files));
+    ParquetColumns keys = partition_columns(scope, &files);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        if (has_column(source, keys.data[i].name))
+            continue;
+        array_push(scope, &source->columns,
+                   (ForeignColumn){.name = keys.data[i].name, .type = keys.data[i].type});
+        source->path_columns_count++;
+    }
+done:
+    return st;
+}
+
+/* The option is a boolean, or the name of the column. */
+static Status add_filename(Ctx *ctx, Scope *scope, ForeignSource *source)
+{
+    Str name = str_from(foreign_option(source, "filename"));
+
+    if (name.len == 0 || str_is(name, "f") || str_equal_nocase(name, STR("false")))
+        return OK;
+    if (str_is(name, "t") || str_equal_nocase(name, STR("true")))
+        name = STR("filename");
+    if (has_column(source, name)) {
+        error_raise(ctx, E_DUPLICATE_COLUMN, "the files already have a column \"%s\"", name.ptr);
+        error_hint(ctx, "Give the new column another name, as in filename => 'source'.");
+        return E_DUPLICATE_COLUMN;
+    }
+    array_push(scope, &source->columns, (ForeignColumn){.name = name, .type = sql_type(OID_TEXT)});
+    source->path_columns_count++;
+    source->has_filename = true;
+    return OK;
+}
+
+Status foreign_describe(Ctx *ctx, Scope *scope, ForeignSource *source)
+{
+    Status st = OK;
+
     source->is_declared = source->columns.count > 0;
-    return reader->describe(ctx, scope, source);
+    TRY(check_options(ctx, source));
+    TRY(read_shared_options(ctx, scope, source));
+    TRY(source->reader->describe(ctx, scope, source));
+    if (source->reader->next) /* a ParquetSet has its own */
+        TRY(add_partition_keys(ctx, scope, source));
+    TRY(add_filename(ctx, scope, source));
+done:
+    return st;
 }
 
 Status foreign_files(Ctx *ctx, Scope *scope, const ForeignSource *source, GlobMatches *out)
@@ -106,52 +264,5 @@ Status foreign_files(Ctx *ctx, Scope *scope, const ForeignSource *source, GlobMa
     *out = (GlobMatches){0};
     for (uint32_t i = 0; i < source->locations.count && st == OK; i++)
         st = external_expand(ctx, scope, str_to_c(scope, source->locations.data[i]), out);
-    return st;
-}
-
-static void locate(Ctx *ctx, const ForeignScan *scan, uint64_t line, const char *column)
-{
-    if (scan->file)
-        error_where(ctx, "file \"%s\", line %llu%s", scan->file->path, (unsigned long long)line,
-                    column);
-    else if (*column)
-        error_where(ctx, "remote row %llu%s", (unsigned long long)line, column);
-}
-
-Status foreign_read(Ctx *ctx, Scope *scope, ForeignScan *scan, Batch *out)
-{
-    Status st = OK;
-    size_t count = scan->columns_count, bytes = 0;
-    uint32_t capacity = (uint32_t)MIN(BATCH_ROWS_MAX, BATCH_BYTES_MAX / sizeof(Str) / (count + 1));
-    uint32_t rows = 0, bad = 0;
-    uint64_t *lines = scope_new_array(scope, uint64_t, capacity);
-    Str *row = scope_new_array(scope, Str, count + 1), *texts;
-    bool found;
-
-    TRY(scope_alloc_data(ctx, scope, (count + 1) * capacity * sizeof *texts, (void **)&texts));
-    for (; rows < capacity && bytes < BATCH_BYTES_MAX; rows++) {
-        st = scan->source->reader->next(ctx, scope, scan, row, &found);
-        if (st != OK) {
-            locate(ctx, scan, scan->line, "");
-            return st;
-        }
-        if (!found)
-            break;
-        lines[rows] = scan->line;
-        for (size_t i = 0; i < count; i++) {
-            texts[i * capacity + rows] = row[i];
-            bytes += row[i].len;
-        }
-    }
-    *out = (Batch){rows, scan->columns_count, scope_new_array(scope, Vector, count + 1)};
-    for (size_t i = 0; i < count && rows > 0 && st == OK; i++) {
-        const ForeignColumn *column = &scan->source->columns.data[scan->column_at[i]];
-        st = type_input_vector(ctx, scope, column->type, texts + i * capacity, rows, &scan->io,
-                               &out->columns[i], &bad);
-        if (st != OK)
-            locate(ctx, scan, lines[bad],
-                   scope_printf(scope, ", column %s", str_to_c(scope, column->name)));
-    }
-done:
     return st;
 }

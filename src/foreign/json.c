@@ -36,13 +36,18 @@ typedef struct JsonFile {
     TextInput *input;
     uint64_t line, lines_read;
     bool in_array;
+    bool skips_errors;
+    bool has_lines;    /* it skips errors, and has found a row outside an array */
+    Str row_text;      /* of the last row */
+    const char *fault; /* after an error: see ForeignFault */
     bool is_respelled; /* the object had NaN or Infinity, and lies in `respelled` */
     StrBuf key, text, respelled;
     uint32_t *slot_of; /* by column of the source: 1 + its place in the scan, 0 if it is not read */
 } JsonFile;
 
-/* The length of the object that starts the text; 0 if it does not end there. */
-static size_t object_length(Str text, uint64_t *lines)
+/* The length of the object that starts the text; 0 if it does not end there. With `cuts`, one that
+   was not closed ends at a line break in a string or before a brace. */
+static size_t object_length(Str text, bool cuts, uint64_t *lines)
 {
     size_t depth = 0;
     bool in_string = false;
@@ -50,10 +55,12 @@ static size_t object_length(Str text, uint64_t *lines)
     *lines = 0;
     for (size_t i = 0; i < text.len; i++) {
         char c = text.ptr[i];
+        if (cuts && c == '\n' && (in_string || (i + 1 < text.len && text.ptr[i + 1] == '{')))
+            return i;
         *lines += c == '\n';
         in_string ^= c == '"';
         if (in_string)
-            i += c == '\\';
+            i += c == '\\' && i + 1 < text.len && text.ptr[i + 1] != '\n';
         else if (c == '{')
             depth++;
         else if (c == '}' && --depth == 0)
@@ -65,8 +72,9 @@ static size_t object_length(Str text, uint64_t *lines)
 static void skip_separators(JsonFile *f)
 {
     Str *rest = &f->input->rest;
+    const char *outside = f->has_lines ? " \t\r\n" : " \t\r\n[";
 
-    for (; rest->len && strchr(f->in_array ? " \t\r\n,]" : " \t\r\n[", *rest->ptr);
+    for (; rest->len && *rest->ptr && strchr(f->in_array ? " \t\r\n,]" : outside, *rest->ptr);
          rest->ptr++, rest->len--) {
         f->in_array ^= *rest->ptr == '[' || *rest->ptr == ']';
         f->lines_read += *rest->ptr == '\n';
@@ -112,26 +120,51 @@ static bool is_special_number(const JsonFile *f, JsonValue value)
     return false;
 }
 
+/* Only JSON Lines can be read on after text that is no object. */
+static Status refuse_line(Ctx *ctx, JsonFile *f, const char *problem)
+{
+    Status st = OK;
+
+    if (f->skips_errors && !f->in_array) {
+        TRY(text_input_skip_line(ctx, f->input, &f->row_text));
+        f->lines_read++;
+        f->fault = FAULT_JSON;
+    }
+    FAIL(ctx, E_INVALID_TEXT, "%s", problem);
+done:
+    return st;
+}
+
 static Status next_object(Ctx *ctx, JsonFile *f, JsonWalk *out, bool *found)
 {
     Status st = OK;
     Str *rest = &f->input->rest, object;
     uint64_t lines;
 
+    f->fault = NULL;
     for (*found = false;;) {
         skip_separators(f);
+        bool cuts = f->skips_errors && !f->in_array;
+        f->has_lines |= cuts && rest->len;
         if (rest->len && *rest->ptr != '{')
-            FAIL(ctx, E_INVALID_TEXT, "each row must be a JSON object");
-        object = str_make(rest->ptr, object_length(*rest, &lines));
+            return refuse_line(ctx, f, "each row must be a JSON object");
+        object = str_make(rest->ptr, object_length(*rest, cuts, &lines));
         if (object.len)
             break;
         if (f->input->at_end && (rest->len || f->in_array))
-            FAIL(ctx, E_INVALID_TEXT, "a JSON %s is not closed", rest->len ? "object" : "array");
+            return refuse_line(
+                ctx, f, rest->len ? "a JSON object is not closed" : "a JSON array is not closed");
         if (f->input->at_end)
             return OK;
         TRY(text_input_more(ctx, f->input));
     }
     *rest = str_make(rest->ptr + object.len, rest->len - object.len);
+    f->lines_read += lines;
+    f->row_text = object;
+    f->fault = FAULT_ENCODING;
+    if (f->input->is_unchecked)
+        TRY(type_check_utf8(ctx, object));
+    f->fault = FAULT_JSON;
     st = json_check(ctx, object);
     f->is_respelled = st == E_INVALID_TEXT;
     if (f->is_respelled) {
@@ -141,7 +174,7 @@ static Status next_object(Ctx *ctx, JsonFile *f, JsonWalk *out, bool *found)
     }
     TRY(st);
     json_walk(out, json_value(object, false));
-    f->lines_read += lines;
+    f->fault = NULL;
     *found = true;
 done:
     return st;
@@ -215,8 +248,15 @@ static Status sample_object(Ctx *ctx, Scope *scope, ForeignSource *source, JsonF
                        (ForeignColumn){.name = str_copy(scope, strbuf_str(key))});
             at = index_column(scope, source, source->columns.count - 1);
         }
-        source->columns.data[*at].type =
-            sql_type(widened(f, source->columns.data[*at].type.oid, value));
+        ForeignColumn *column = &source->columns.data[*at];
+        column->type = sql_type(widened(f, column->type.oid, value));
+        if (json_kind(value) == JSON_STRING &&
+            (source->date_pattern || source->timestamp_pattern)) {
+            strbuf_clear(&f->text);
+            if (json_print_plain(ctx, &f->text, value) == OK)
+                foreign_sample_date(source, column, strbuf_str(&f->text));
+            error_clear(ctx); /* the scan reports it */
+        }
     }
 done:
     return st;
@@ -233,6 +273,7 @@ static Status start(Ctx *ctx, Scope *scope, ForeignScan *scan)
     for (uint32_t i = 0; i < scan->columns_count; i++)
         f->slot_of[scan->column_at[i]] = i + 1;
     f->scope = scope;
+    f->skips_errors = scan->source->skips_errors;
     f->spellings = scope_new_array(scope, Spelling, scan->columns_count + 1);
     Status st = text_input_open(ctx, scope, scan->source, scan->file, &f->input);
     if (st != OK)
@@ -252,7 +293,14 @@ static Status sample_file(Ctx *ctx, Scope *scope, ForeignSource *source, const G
 
     TRY(st);
     for (bool found = true; found && rows < *rows_left; rows += found) {
-        TRY(next_object(ctx, f, &walk, &found));
+        st = next_object(ctx, f, &walk, &found);
+        if (f->skips_errors && f->fault && error_blames_value(st)) {
+            error_clear(ctx);
+            st = OK;
+            found = true;
+            continue;
+        }
+        TRY(st);
         if (found && !source->is_declared)
             TRY(sample_object(ctx, scope, source, f, &walk));
     }
@@ -278,14 +326,20 @@ static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
         index_column(scope, source, i);
     TRY(foreign_option_number(ctx, scope, source, "sample_size", OID_INT8, &sample_size));
     TRY(foreign_files(ctx, scope, source, &files));
-    for (uint64_t left = MAX((uint64_t)sample_size, 1); sampled < files.count && left > 0;)
-        TRY(sample_file(ctx, scope, source, &files.data[sampled++], &left));
+    for (uint64_t left = MAX((uint64_t)sample_size, 1); sampled < files.count && left > 0;) {
+        uint64_t own = left; /* with union_by_name, each file has a sample of its own */
+        TRY(sample_file(ctx, scope, source, &files.data[sampled++],
+                        source->unites_names ? &own : &left));
+    }
     if (source->columns.count == 0)
         FAIL(ctx, E_INVALID_TEXT, "file \"%s\" has no object with a key", files.data[0].path);
     source->rows_estimate *= (double)files.count / sampled;
     for (uint32_t i = 0; i < source->columns.count; i++) {
-        if (source->columns.data[i].type.oid == 0)
-            source->columns.data[i].type = sql_type(OID_TEXT);
+        ForeignColumn *column = &source->columns.data[i];
+        if (column->type.oid == 0)
+            column->type = sql_type(OID_TEXT);
+        if (source->is_declared || column->type.oid == OID_TEXT)
+            foreign_choose_pattern(source, column);
     }
 done:
     return st;
@@ -306,8 +360,8 @@ static bool fits_detected(const JsonFile *f, Oid type, JsonValue value)
     return true;
 }
 
-static Status value_text(Ctx *ctx, Scope *scope, const ForeignScan *scan, uint32_t slot,
-                         JsonValue value, Str *out)
+static Status value_text(Ctx *ctx, Scope *scope, ForeignScan *scan, uint32_t slot, JsonValue value,
+                         Str *out)
 {
     Status st = OK;
     JsonFile *f = scan->state;
@@ -318,11 +372,11 @@ static Status value_text(Ctx *ctx, Scope *scope, const ForeignScan *scan, uint32
     if (json_kind(value) == JSON_NULL)
         return OK;
     if (!scan->source->is_declared && !fits_detected(f, column->type.oid, value)) {
-        error_raise(ctx, E_INVALID_TEXT, "value %.*s does not fit the type %s of column \"%s\"",
-                    (int)text.len, text.ptr, type_format(scope, column->type),
-                    str_to_c(scope, column->name));
+        st = error_raise(ctx, E_INVALID_TEXT,
+                         "value %.*s does not fit the type %s of column \"%s\"", (int)text.len,
+                         text.ptr, type_format(scope, column->type), str_to_c(scope, column->name));
         error_hint(ctx, SAMPLE_HINT);
-        return E_INVALID_TEXT;
+        goto done;
     }
     if (!is_json(column->type.oid)) {
         const TypeInfo *info = type_info(column->type.oid);
@@ -334,6 +388,8 @@ static Status value_text(Ctx *ctx, Scope *scope, const ForeignScan *scan, uint32
     }
     *out = str_copy(scope, text);
 done:
+    if (st != OK)
+        scan->fault = (ForeignFault){FAULT_CAST, scan->column_at[slot] + 1};
     return st;
 }
 
@@ -352,8 +408,8 @@ static Status ambiguous_key(Ctx *ctx, Scope *scope, const ForeignScan *scan, uin
 
 /* FOREIGN-2: a near match counts only where the object lacks the column's own name, and only if no
    other key supplies the column elsewhere in the file. */
-static Status take_near_match(Ctx *ctx, Scope *scope, const ForeignScan *scan,
-                              const NearMatch *near, Str *values)
+static Status take_near_match(Ctx *ctx, Scope *scope, ForeignScan *scan, const NearMatch *near,
+                              Str *values)
 {
     JsonFile *f = scan->state;
     Spelling *spelling = &f->spellings[near->slot];
@@ -409,12 +465,16 @@ static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool 
         TRY(take_near_match(ctx, scope, scan, &f->near.data[i], values));
 done:
     scan->line = f->line + f->input->lines_to_error;
+    scan->row_text = f->row_text;
+    if (f->fault)
+        scan->fault.type = f->fault;
     return st;
 }
 
 const ForeignReader json_reader = {
     .name = "read_json",
-    .options = "encoding, sample_size",
+    .options = "encoding, sample_size, " TEXT_OPTIONS,
+    .path_options = TEXT_PATH_OPTIONS,
     .reads_files = true,
     .describe = describe,
     .start = start,

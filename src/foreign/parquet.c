@@ -8,14 +8,17 @@
 static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
 {
     Status st = OK;
-    int64_t by_name = false, hive = true, truncates = false;
+    int64_t hive = true, truncates = false;
     ParquetSet *set;
 
-    TRY(foreign_option_number(ctx, scope, source, "union_by_name", OID_BOOL, &by_name));
     TRY(foreign_option_number(ctx, scope, source, "hive_partitioning", OID_BOOL, &hive));
     TRY(foreign_option_number(ctx, scope, source, "truncate_nanoseconds", OID_BOOL, &truncates));
-    ParquetSetOptions options = {source->locations.data, source->locations.count, by_name, hive,
-                                 truncates};
+    ParquetSetOptions options = {.patterns = source->locations.data,
+                                 .patterns_count = source->locations.count,
+                                 .open_file = source->upload,
+                                 .union_by_name = source->unites_names,
+                                 .hive_partitioning = hive,
+                                 .truncate_nanoseconds = truncates};
     TRY(parquet_set_describe(ctx, scope, &options, &set));
     source->format = set;
     memset(&source->columns, 0, sizeof source->columns);
@@ -32,6 +35,7 @@ done:
 const ForeignReader parquet_reader = {
     .name = "read_parquet",
     .options = "union_by_name, hive_partitioning, truncate_nanoseconds",
+    .path_options = "filename",
     .reads_files = true,
     .describe = describe,
 };

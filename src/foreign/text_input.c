@@ -6,8 +6,7 @@
 
 #include "os/store/external.h"
 
-#define BLOCK_BYTES      (1U << 20)
-#define RECORD_BYTES_MAX ((size_t)64 << 20)
+#define BLOCK_BYTES (1U << 20)
 
 static const Encoding utf16_le = {.name = "UTF-16LE", .charset = "UTF-16LE"};
 static const Encoding utf16_be = {.name = "UTF-16BE", .charset = "UTF-16BE"};
@@ -64,7 +63,7 @@ static Status explain_bad_text(Ctx *ctx, TextInput *self, Status st)
         bad = self->text.len;
     for (size_t i = 0; i < bad; i++)
         self->lines_to_error += text[i] == '\n' || (text[i] == '\r' && text[i + 1] != '\n');
-    error_hint(ctx, "Name the file's encoding, as in encoding => 'WIN1252'.");
+    error_hint(ctx, ENCODING_HINT);
     return st;
 }
 
@@ -108,6 +107,8 @@ static Status decode(Ctx *ctx, TextInput *self)
         memmove(self->text.ptr + before, self->text.ptr + before + 3, self->text.len - before);
     }
     self->decoded_bytes += self->text.len - before;
+    if (self->is_unchecked)
+        return OK;
     st = type_check_utf8(ctx, str_make(strbuf_c(&self->text) + before, self->text.len - before));
     return st == OK ? OK : explain_bad_text(ctx, self, st);
 }
@@ -130,6 +131,31 @@ done:
     return st;
 }
 
+bool text_take_line(Str *text, bool at_end, Str *out)
+{
+    size_t length = 0;
+
+    while (length < text->len && text->ptr[length] != '\n' && text->ptr[length] != '\r')
+        length++;
+    if (!at_end && text->len - length < 2) /* LF may follow a CR */
+        return false;
+    *out = str_make(text->ptr, length);
+    length += length < text->len && text->ptr[length] == '\r';
+    length += length < text->len && text->ptr[length] == '\n';
+    if (length)
+        *text = str_make(text->ptr + length, text->len - length);
+    return true;
+}
+
+Status text_input_skip_line(Ctx *ctx, TextInput *self, Str *out)
+{
+    Status st = OK;
+
+    while (st == OK && !text_take_line(&self->rest, self->at_end, out))
+        st = text_input_more(ctx, self);
+    return st;
+}
+
 static void release(void *arg)
 {
     TextInput *self = arg;
@@ -148,6 +174,7 @@ Status text_input_open(Ctx *ctx, Scope *scope, const ForeignSource *source, cons
     const char *encoding = foreign_option(source, "encoding");
 
     self->scope = scope;
+    self->is_unchecked = source->skips_errors;
     self->encoding = encoding_find(str_from(encoding ? encoding : "UTF8"));
     if (self->encoding == NULL)
         FAIL(ctx, E_INVALID_PARAMETER_VALUE, "\"%s\" is not a valid encoding name", encoding);

@@ -10,13 +10,20 @@
 #include "os/file.h"
 #include "types/encoding.h"
 
+#define RECORD_BYTES_MAX ((size_t)64 << 20)
 /* Rows that type detection reads by default. */
-#define SAMPLE_ROWS 20000
-#define SAMPLE_HINT "Use sample_size => -1 to examine all rows, or declare the columns."
+#define SAMPLE_ROWS      20000
+#define SAMPLE_HINT      "Use sample_size => -1 to examine all rows, or declare the columns."
+#define ENCODING_HINT    "Name the file's encoding, as in encoding => 'WIN1252'."
+/* The options that foreign.c reads for all text formats. */
+#define TEXT_OPTIONS \
+    "dateformat, timestampformat, union_by_name, ignore_errors, store_rejects, rejects_limit"
+#define TEXT_PATH_OPTIONS "filename, hive_partitioning"
 
 typedef struct TextInput {
-    Str rest;    /* the reader consumes from here */
-    bool at_end; /* nothing follows `rest` */
+    Str rest;          /* the reader consumes from here */
+    bool at_end;       /* nothing follows `rest` */
+    bool is_unchecked; /* the reader must check that each row is UTF-8 */
     Scope *scope;
     File *file;
     uint64_t file_bytes, offset, decoded_bytes;
@@ -33,6 +40,10 @@ Status text_input_open(Ctx *ctx, Scope *scope, const ForeignSource *source, cons
                        TextInput **out);
 /* Extends `rest`, which may move, or sets `at_end`. */
 Status text_input_more(Ctx *ctx, TextInput *self);
+/* These two consume a line, whatever it holds; *out is its text without the ending. The first
+   returns false if more text is needed. */
+bool text_take_line(Str *text, bool at_end, Str *out);
+Status text_input_skip_line(Ctx *ctx, TextInput *self, Str *out);
 /* Gives an error its file and line. `line` is where `rest` starts. */
 void text_input_locate(Ctx *ctx, const TextInput *self, const GlobMatch *file, uint64_t line);
 /* The rows of the whole file, if `rows` have been consumed. */

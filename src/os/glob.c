@@ -136,7 +136,7 @@ bool glob_matches(Scope *scope, const char *pattern, const char *path)
                                      scope_strndup(scope, path, length), FNM_PERIOD) == 0) {
             pattern = next;
             path += length + (path[length] != 0);
-        } else if (retry && *retry != '.' && *retry != '_') {
+        } else if (retry && !is_hidden(scope_strndup(scope, retry, strcspn(retry, "/")))) {
             retry += strcspn(retry, "/");
             path = retry += *retry != 0;
             pattern = after_any;

@@ -13,6 +13,7 @@ typedef struct GlobMatch {
     size_t literal_bytes; /* length of the leading components that the pattern spelled out */
     uint64_t bytes;       /* of an S3 object */
     const char *etag;     /* its version; may be NULL */
+    struct File *file;    /* NULL, or what stands for the path; closing it must do nothing */
 } GlobMatch;
 
 typedef ARRAY(GlobMatch) GlobMatches;

@@ -659,6 +659,7 @@ static Status discard(Session *session, const AstDiscard *ast)
     if (ast->target == AST_DISCARD_ALL || ast->target == AST_DISCARD_TEMP) {
         TRY(session_txn_ensure(session));
         TRY(session_temp_drop(session));
+        features_notify(session, FEATURE_DISCARDS_TEMP);
     }
     if (ast->target == AST_DISCARD_ALL || ast->target == AST_DISCARD_SEQUENCES)
         forget_sequences(session);

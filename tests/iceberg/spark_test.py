@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Spark gives SQL's answers, through the metadata files and the REST catalog, from a directory and from S3."""
 
+import contextlib
 import decimal
 import os
 import tempfile
@@ -57,17 +58,26 @@ def filter_and_follow(spark, lake):
     equal(found, {"u": 10, "n": 10, "new": [0, 601, 602]})
 
 
-def test_spark(program):
+@contextlib.contextmanager
+def spark_session():
+    """Its catalog default_iceberg is a directory."""
     os.environ.update(TZ="UTC", SPARK_LOCAL_IP="127.0.0.1")
     time.tzset()
     jars = ":".join(map(str, (ROOT / "build/iceberg/java").glob("*.jar")))
     with tempfile.TemporaryDirectory() as scratch, SparkSession.builder.master("local[2]").config(map={
             "spark.driver.extraClassPath": jars, "spark.ui.enabled": "false", "spark.ui.showConsoleProgress": "false",
+            "spark.sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
+            "spark.sql.shuffle.partitions": "2", "spark.driver.bindAddress": "127.0.0.1",
             "spark.driver.host": "127.0.0.1", "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1",
             "spark.local.dir": scratch, "spark.sql.warehouse.dir": scratch, "spark.sql.session.timeZone": "UTC",
             "spark.sql.catalog.default_iceberg": "org.apache.iceberg.spark.SparkCatalog",
             "spark.sql.catalog.default_iceberg.type": "hadoop", "spark.sql.catalog.default_iceberg.warehouse": scratch,
             "spark.sql.catalog.default_iceberg.cache-enabled": "false"}).getOrCreate() as spark:
+        yield spark
+
+
+def test_spark(program):
+    with spark_session() as spark:
         run(program, lambda lake: filter_and_follow(spark, lake))
         run(program, lambda lake: exercise(spark, "directory", lake, {}))
         with bucket() as (store, endpoint):

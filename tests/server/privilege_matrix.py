@@ -292,6 +292,8 @@ OWN_STATEMENTS = {
     "TABLE dbaspot.retention_policies": {*ROLES, "read-only"},
     # Publishing needs an object store, so tests/iceberg/publish_test.py checks the options and functions.
     "TABLE dbaspot.iceberg_tables": set(),
+    # A session sees only its own rows, which tests/parquet/dirty_files_test.py checks.
+    "TABLE dbaspot.reject_errors": set(),
     "TABLE dbaspot.legal_holds": {*ROLES, "read-only"},
     # Creating a model needs ONNX Runtime, so tests/inference/model_test.py checks the functions.
     "TABLE dbaspot.models": set(),

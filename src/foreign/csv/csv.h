@@ -69,6 +69,8 @@ typedef struct CsvLayout {
     const ForeignSource *declared;
     /* A record of so many fields may end with a delimiter; 0: none may. */
     uint32_t width_before_delimiter;
+    bool skips_errors, pads; /* ignore_errors, null_padding */
+    uint32_t width;          /* of most of the first records, or with `pads` of the widest */
 } CsvLayout;
 
 /* Completes the layout from the first records. 22P04 names what is ambiguous. */

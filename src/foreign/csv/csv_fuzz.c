@@ -10,8 +10,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     Scope *scope = scope_open(NULL, "fuzz");
     CsvRecord *record = scope_new(scope, CsvRecord);
-    CsvLayout layout = {
-        .dialect = {.quote = '"', .escape = count % 2 ? '"' : '\\'}, .header = -1, .titles = -1};
+    CsvLayout layout = {.dialect = {.quote = '"', .escape = count % 2 ? '"' : '\\'},
+                        .header = -1,
+                        .titles = -1,
+                        .skips_errors = count % 5 == 0,
+                        .pads = count % 7 < 2};
     Str text = str_make((const char *)bytes, MIN(count, 4096));
     Datum number;
     Ctx ctx;

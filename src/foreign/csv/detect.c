@@ -3,10 +3,12 @@
 // Detects how a file separates its fields. Each delimiter splits the first records, and the one
 // that gives the most records of one width wins.
 #include "foreign/csv/header.h"
+#include "foreign/text_input.h"
 
 typedef struct Trial {
     CsvHead head;
     uint32_t matches;    /* records of the most frequent width */
+    uint32_t skips_left; /* malformed lines that it may pass over */
     bool splits_numbers; /* every split lies between two digits */
 } Trial;
 
@@ -15,15 +17,24 @@ static bool is_digit_at(Str text, size_t at)
     return at < text.len && text.ptr[at] >= '0' && text.ptr[at] <= '9';
 }
 
+/* *start is the text from the record on. */
+static bool next_record(Trial *t, Str *text, bool at_end, Str *start)
+{
+    for (Str line;; t->skips_left--) {
+        *start = *text;
+        CsvResult result = csv_split(t->head.dialect, text, at_end, t->head.record);
+        if (result != CSV_MALFORMED || !t->skips_left || !text_take_line(text, at_end, &line))
+            return result == CSV_RECORD;
+    }
+}
+
 static void run_trial(Trial *t, Str text, bool at_end, CsvRecord *record)
 {
     bool follows_blank = false;
 
     t->splits_numbers = true;
     t->head.record = record;
-    for (Str start = text; t->head.count < HEAD_RECORDS_MAX &&
-                           csv_split(t->head.dialect, &text, at_end, record) == CSV_RECORD;
-         start = text) {
+    for (Str start; t->head.count < HEAD_RECORDS_MAX && next_record(t, &text, at_end, &start);) {
         t->head.follows_blank[t->head.count] = follows_blank;
         follows_blank = csv_filled(record) == 0;
         if (follows_blank)
@@ -98,6 +109,20 @@ static void find_trailing_delimiter(CsvHead *head, CsvLayout *layout)
         head->widths[at]--;
 }
 
+/* The table is as wide as its widest row, and shorter rows count as rows of that width. */
+static void pad_rows(CsvHead *head)
+{
+    uint32_t first = 0;
+
+    while (first + 1 < head->count &&
+           (head->widths[first] < head->width || head->starts[first].ptr[0] == '#'))
+        first++;
+    for (uint32_t at = first; at < head->count; at++)
+        head->width = MAX(head->width, head->widths[at]);
+    for (uint32_t at = first; at < head->count; at++)
+        head->widths[at] = head->width;
+}
+
 /* Whether the writer put a space after each delimiter, as in "1, Ann". */
 static bool has_padding(const CsvHead *head, const CsvLayout *layout)
 {
@@ -128,6 +153,7 @@ Status csv_detect(Ctx *ctx, Scope *scope, Str text, bool at_end, CsvLayout *layo
 
     for (size_t i = 0; i < count; i++) {
         trials[i].head.dialect = layout->dialect;
+        trials[i].skips_left = layout->skips_errors ? HEAD_RECORDS_MAX : 0;
         if (count > 1)
             trials[i].head.dialect.delimiter = CSV_DELIMITERS[i];
         run_trial(&trials[i], text, at_end, record);
@@ -140,6 +166,9 @@ Status csv_detect(Ctx *ctx, Scope *scope, Str text, bool at_end, CsvLayout *layo
     best->head.has_years = scope_new_array(scope, bool, FOREIGN_COLUMNS_MAX);
     if (!layout->is_strict)
         find_trailing_delimiter(&best->head, layout);
+    if (layout->pads)
+        pad_rows(&best->head);
+    layout->width = best->head.width;
     TRY(csv_find_header(ctx, &best->head, layout));
     layout->dialect.skips_spaces =
         !layout->is_strict && layout->dialect.delimiter != ' ' && has_padding(&best->head, layout);

@@ -176,7 +176,7 @@ static bool is_caption_of(Scope *scope, SqlType type, Str word)
 
 static bool is_declared_name(const ForeignSource *declared, Str text)
 {
-    for (uint32_t i = 0; i < declared->columns.count; i++) {
+    for (uint32_t i = 0; i < foreign_stored_count(declared); i++) {
         if (foreign_name_matches(declared->columns.data[i].name, text))
             return true;
     }
@@ -192,7 +192,7 @@ static Evidence declared_evidence(const CsvHead *head, uint32_t at, Evidence gue
     Scope *scope = scope_open(head->scope, "fields");
     uint32_t names = 0, captions = 0, values = 0;
 
-    for (uint32_t i = 0; i < MIN(record->count, declared->columns.count); i++) {
+    for (uint32_t i = 0; i < MIN(record->count, foreign_stored_count(declared)); i++) {
         Str text = str_trim(record->fields[i].text);
         SqlType type = declared->columns.data[i].type;
         uint32_t readings = csv_readings(text);
@@ -205,7 +205,7 @@ static Evidence declared_evidence(const CsvHead *head, uint32_t at, Evidence gue
             values++;
     }
     scope_close(scope);
-    if (2 * names > declared->columns.count)
+    if (2 * names > foreign_stored_count(declared))
         return DECLARED_NAMES;
     if (captions)
         return values ? MAY_BE_DATA : ONLY_CAPTIONS;

@@ -15,7 +15,7 @@
 
 typedef struct CsvFormat {
     CsvLayout layout; /* as the options give it */
-    int64_t skip, sample_size, all_text, detect;
+    int64_t skip, sample_size, all_text, detect, pads;
     Str null;
     uint32_t decimal, order;                /* one of DECIMALS and of ORDERS; 0: not known */
     uint32_t readings[FOREIGN_COLUMNS_MAX]; /* those of the sample, then those that are required */
@@ -36,7 +36,9 @@ typedef struct CsvFile {
     /* A blank record of so many fields is a row of NULLs; 0: all blank records are skipped. */
     uint32_t null_row_width;
     Str *names;
-    uint32_t *field_at; /* by column of the source */
+    uint32_t *field_at; /* by column of the source; NOT_FOUND: the file lacks it */
+    Str row_text;       /* of the last record */
+    const char *fault;  /* after an error: see ForeignFault */
     CsvRecord record;
 } CsvFile;
 
@@ -51,26 +53,79 @@ static bool is_row(const CsvFile *f)
     return record->count - has_spare_delimiter == f->null_row_width;
 }
 
-static Status next_record(Ctx *ctx, CsvFile *f, bool *found)
+/* A quote may be what is wrong, so the next record begins on the next line. */
+static Status refuse_line(Ctx *ctx, CsvFile *f, const char *problem)
 {
     Status st = OK;
 
-    for (*found = f->has_record, f->has_record = false; !*found;) {
+    if (f->layout.skips_errors) {
+        TRY(text_input_skip_line(ctx, f->input, &f->row_text));
+        f->lines_read++;
+        f->fault = f->record.count == FOREIGN_COLUMNS_MAX ? FAULT_TOO_MANY : FAULT_QUOTE;
+    }
+    FAIL(ctx, E_BAD_COPY_FORMAT, "%s", problem);
+done:
+    return st;
+}
+
+static Status split_record(Ctx *ctx, CsvFile *f, bool *found)
+{
+    Status st = OK;
+    TextInput *in = f->input;
+
+    while (!*found) {
+        Str start = in->rest;
+
         f->line = f->lines_read + 1;
-        switch (csv_split(f->layout.dialect, &f->input->rest, f->input->at_end, &f->record)) {
+        switch (csv_split(f->layout.dialect, &in->rest, in->at_end, &f->record)) {
         case CSV_END: return OK;
-        case CSV_MALFORMED: FAIL(ctx, E_BAD_COPY_FORMAT, "%s", f->record.problem);
-        case CSV_INCOMPLETE: TRY(text_input_more(ctx, f->input)); break;
-        case CSV_RECORD: f->lines_read += f->record.lines; *found = is_row(f);
+        case CSV_MALFORMED: return refuse_line(ctx, f, f->record.problem);
+        case CSV_INCOMPLETE:
+            if (f->layout.skips_errors && in->rest.len > RECORD_BYTES_MAX)
+                return refuse_line(ctx, f, "unterminated CSV quoted field");
+            TRY(text_input_more(ctx, in));
+            break;
+        case CSV_RECORD:
+            f->lines_read += f->record.lines;
+            start.len -= in->rest.len;
+            start.len -= start.len && start.ptr[start.len - 1] == '\n';
+            start.len -= start.len && start.ptr[start.len - 1] == '\r';
+            f->row_text = start;
+            *found = is_row(f);
         }
     }
-    if (f->layout.width_before_delimiter + 1 == f->record.count &&
-        csv_ends_with_delimiter(&f->record))
-        f->record.count--;
-    if (f->width && f->record.count != f->width)
-        FAIL(ctx, E_BAD_COPY_FORMAT,
-             "the row has %u fields separated by \"%c\", but the table has %u", f->record.count,
-             f->layout.dialect.delimiter, f->width);
+done:
+    return st;
+}
+
+static Status next_record(Ctx *ctx, CsvFile *f, bool *found)
+{
+    Status st = OK;
+    CsvRecord *record = &f->record;
+
+    *found = f->has_record;
+    f->has_record = false;
+    f->fault = NULL;
+    TRY(split_record(ctx, f, found));
+    if (!*found)
+        return OK;
+    if (f->input->is_unchecked && (st = type_check_utf8(ctx, f->row_text)) != OK) {
+        f->fault = FAULT_ENCODING;
+        error_hint(ctx, ENCODING_HINT);
+        return st;
+    }
+    if (f->layout.width_before_delimiter + 1 == record->count && csv_ends_with_delimiter(record))
+        record->count--;
+    while (f->layout.pads && record->count < f->width)
+        record->fields[record->count++] = (CsvField){.text = f->format->null};
+    if (f->width == 0 || record->count == f->width)
+        return OK;
+    f->fault = record->count < f->width ? FAULT_MISSING : FAULT_TOO_MANY;
+    st = error_raise(ctx, E_BAD_COPY_FORMAT,
+                     "the row has %u fields separated by \"%c\", but the table has %u",
+                     record->count, f->layout.dialect.delimiter, f->width);
+    error_hint(ctx, "Use %sstore_rejects => true to set such rows aside.",
+               record->count < f->width ? "null_padding => true to add NULLs, or " : "");
 done:
     return st;
 }
@@ -81,13 +136,38 @@ static void name_fields(Scope *scope, CsvFile *f)
 
     f->names = scope_new_array(scope, Str, f->width + 1);
     for (uint32_t i = 0; i < f->width; i++) {
-        Str name = str_trim(csv_field_text(scope, f->layout.dialect, &f->record.fields[i]));
-        if (!f->layout.header || name.len == 0)
+        Str name = {0};
+        if (f->layout.header && i < f->record.count)
+            name = str_trim(csv_field_text(scope, f->layout.dialect, &f->record.fields[i]));
+        if (name.len == 0)
             name = str_from(scope_printf(scope, "column%u", i + 1));
         while (strmap_get(taken, name))
             name = str_from(scope_printf(scope, "%.*s_%u", STR_ARGS(name), i + 1));
         strmap_put(taken, f->names[i] = name, f);
     }
+}
+
+/* Sets `width`. The first row gives it only if that cannot be a bad or a short one. */
+static Status find_width(Ctx *ctx, const ForeignSource *source, CsvFile *f, bool found)
+{
+    Status st = OK;
+    const CsvLayout *layout = &f->layout;
+    uint32_t known = source->unites_names ? 0 : foreign_stored_count(source), width = 0;
+
+    if (layout->header) {
+        width = found ? f->record.count : 0;
+    } else if (layout->skips_errors || layout->pads) {
+        if (!f->input->at_end || str_trim(f->input->rest).len)
+            width = source->is_declared && known ? known : layout->width;
+    } else if (found) {
+        TRY(next_record(ctx, f, &f->has_record));
+        width = f->has_record ? f->record.count : 0;
+    }
+    if (width && layout->pads)
+        width = MAX(width, source->is_declared ? known : MAX(known, layout->width));
+    f->width = width;
+done:
+    return st;
 }
 
 /* Reads up to the first data row. */
@@ -107,22 +187,16 @@ static Status open_file(Ctx *ctx, Scope *scope, const ForeignSource *source, con
         f->layout.dialect.delimiter = in->rest.ptr[4];
     while ((int64_t)f->lines_read < MAX(f->format->skip, has_hint) &&
            (in->rest.len || !in->at_end)) {
-        if (csv_split((CsvDialect){0}, &in->rest, in->at_end, &f->record) == CSV_RECORD)
-            f->lines_read++;
-        else
-            TRY(text_input_more(ctx, in));
-        f->line = f->lines_read + 1;
+        TRY(text_input_skip_line(ctx, in, &f->row_text));
+        f->line = ++f->lines_read + 1;
     }
     if (f->lines_read && !in->at_end)
         TRY(text_input_more(ctx, in));
     TRY(csv_detect(ctx, scope, in->rest, in->at_end, &f->layout));
     for (int64_t i = 0; i < f->layout.titles + f->layout.header && found; i++)
         TRY(next_record(ctx, f, &found));
-    f->null_row_width = f->layout.declared ? source->columns.count : 0;
-    if (!f->layout.header && found)
-        TRY(next_record(ctx, f, &found));
-    f->width = found ? f->record.count : 0;
-    f->has_record = found && !f->layout.header;
+    f->null_row_width = f->layout.declared ? foreign_stored_count(source) : 0;
+    TRY(find_width(ctx, source, f, found));
     name_fields(scope, f);
 done:
     return st;
@@ -165,6 +239,48 @@ static uint32_t match_names(Scope *scope, CsvFile *f, const ForeignColumn *colum
     return missing;
 }
 
+/* For union_by_name. Returns the fields that belong to a column. Exact names are matched first. */
+static const bool *match_known_names(Scope *scope, const ForeignSource *source, CsvFile *f)
+{
+    bool *is_used = scope_new_array(scope, bool, f->width + 1);
+    uint32_t count = foreign_stored_count(source);
+
+    f->field_at = scope_new_array(scope, uint32_t, count + f->width + 1);
+    for (int is_exact = true; is_exact >= 0; is_exact--) {
+        for (uint32_t i = 0; i < count; i++) {
+            Str name = source->columns.data[i].name;
+            if (!is_exact && f->field_at[i] != NOT_FOUND)
+                continue;
+            uint32_t at = find_field(f, is_used, name, i);
+            if (at != NOT_FOUND && is_exact && !str_equal(name, f->names[at]))
+                at = NOT_FOUND;
+            f->field_at[i] = at;
+            if (at != NOT_FOUND)
+                is_used[at] = true;
+        }
+    }
+    return is_used;
+}
+
+/* Declared columns select from the file's. Detected ones must cover them all. */
+static Status match_united(Ctx *ctx, Scope *scope, const ForeignSource *source, CsvFile *f)
+{
+    const bool *is_used = match_known_names(scope, source, f);
+
+    if (source->is_declared && f->width && !f->layout.header) {
+        error_raise(ctx, E_BAD_COPY_FORMAT, "union_by_name found no header in the file");
+        error_hint(ctx, "Use header => true if it has one.");
+        return E_BAD_COPY_FORMAT;
+    }
+    for (uint32_t i = 0; i < f->width && !source->is_declared; i++) {
+        if (!is_used[i])
+            return error_raise(ctx, E_UNDEFINED_COLUMN,
+                               "the file has gained column \"%.*s\" since the query was planned",
+                               STR_ARGS(f->names[i]));
+    }
+    return OK;
+}
+
 /* FOREIGN-2: columns are matched by name. Declared ones may rename the file's, and are then matched
    by position, unless a name contradicts that. Under COPY's rules only the files' headers are
    compared, with each other. */
@@ -174,9 +290,14 @@ static Status match_fields(Ctx *ctx, Scope *scope, const ForeignSource *source, 
     const ForeignColumn *columns = source->columns.data, *first = f->format->first_header;
     Str moved = {0};
 
-    if (f->width && f->width != source->columns.count)
-        FAIL(ctx, E_BAD_COPY_FORMAT, "the file has %u columns, but the table has %u", f->width,
-             source->columns.count);
+    if (source->unites_names)
+        return match_united(ctx, scope, source, f);
+    if (f->width && f->width != foreign_stored_count(source)) {
+        st = error_raise(ctx, E_BAD_COPY_FORMAT, "the file has %u columns, but the table has %u",
+                         f->width, foreign_stored_count(source));
+        error_hint(ctx, "Use union_by_name => true for files with different columns.");
+        goto done;
+    }
     f->field_at = scope_new_array(scope, uint32_t, f->width + 1);
     if (!source->is_declared) {
         uint32_t missing = match_names(scope, f, columns, &moved);
@@ -258,8 +379,11 @@ static Status read_options(Ctx *ctx, Scope *scope, const ForeignSource *source, 
     TRY(foreign_option_number(ctx, scope, source, "all_varchar", OID_BOOL, &format->all_text));
     TRY(foreign_option_number(ctx, scope, source, "sample_size", OID_INT8, &format->sample_size));
     TRY(foreign_option_number(ctx, scope, source, "skip", OID_INT8, &format->skip));
+    TRY(foreign_option_number(ctx, scope, source, "null_padding", OID_BOOL, &format->pads));
     format->layout = (CsvLayout){.dialect = {.delimiter = format->detect ? 0 : ',', .quote = '"'},
                                  .is_strict = !format->detect,
+                                 .skips_errors = source->skips_errors,
+                                 .pads = format->pads,
                                  .header = -format->detect,
                                  .titles = format->detect && format->skip < 0 ? -1 : 0};
     /* A foreign table whose columns were detected has auto_detect, and is read as it was then. */
@@ -301,6 +425,46 @@ static bool has_only_dotted_groups(uint32_t readings)
     return (readings & DECIMALS) == READS_COMMA && (readings & READS_WITHOUT_COMMA);
 }
 
+/* Makes columns of the fields that belong to none yet. */
+static Status add_columns(Ctx *ctx, Scope *scope, Scope *scratch, ForeignSource *source, CsvFile *f)
+{
+    const bool *is_used = match_known_names(scratch, source, f);
+
+    for (uint32_t i = 0; i < f->width; i++) {
+        if (is_used[i])
+            continue;
+        if (source->columns.count == FOREIGN_COLUMNS_MAX)
+            return error_raise(ctx, E_TOO_MANY_COLUMNS, "the files have more than %d columns",
+                               FOREIGN_COLUMNS_MAX);
+        array_push(scope, &source->columns, (ForeignColumn){.name = str_copy(scope, f->names[i])});
+    }
+    return OK;
+}
+
+static void sample_record(Scope *scope, Sample *sample, const CsvFile *f)
+{
+    ForeignSource *source = sample->source;
+    CsvFormat *format = source->format;
+    bool has_patterns = source->date_pattern || source->timestamp_pattern;
+
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        if (f->field_at[i] == NOT_FOUND)
+            continue;
+        const CsvField *field = &f->record.fields[f->field_at[i]];
+        uint32_t had = format->readings[i];
+        if (is_null(format, field) || (had == 0 && !has_patterns))
+            continue;
+        uint32_t readings = csv_readings(field->text);
+        if (has_patterns && readings != READS_ANYHOW && format->detect && !format->all_text)
+            foreign_sample_date(source, &source->columns.data[i], field->text);
+        format->readings[i] &= readings;
+        if (format->readings[i] && format->readings[i] != had)
+            sample->examples[i] = str_copy(scope, field->text);
+        if ((had ^ format->readings[i]) & format_choices(format->readings[i]))
+            format->shown_by[i] = f->layout.dialect.delimiter;
+    }
+}
+
 static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatch *match)
 {
     Status st = OK;
@@ -312,10 +476,10 @@ static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatc
     bool found, is_first = source->columns.count == 0;
 
     TRY(open_file(ctx, scratch, source, match, f));
-    for (uint32_t i = 0; is_first && i < f->width; i++)
-        array_push(scope, &source->columns, (ForeignColumn){.name = str_copy(scope, f->names[i])});
+    if (is_first || (source->unites_names && !source->is_declared))
+        TRY(add_columns(ctx, scope, scratch, source, f));
     TRY(match_fields(ctx, scratch, source, f));
-    if (format->first_header == NULL && f->layout.header && f->width) {
+    if (!format->first_header && f->layout.header && f->width && !source->unites_names) {
         format->first_header = scope_new_array(scope, ForeignColumn, f->width);
         for (uint32_t i = 0; i < f->width; i++)
             format->first_header[i].name = str_copy(scope, f->names[f->field_at[i]]);
@@ -324,19 +488,16 @@ static Status sample_file(Ctx *ctx, Scope *scope, Sample *sample, const GlobMatc
         sample->delimiter = f->layout.dialect.delimiter;
     sample->has_semicolons |= f->layout.dialect.delimiter == ';';
     for (; sample->rows < (uint64_t)format->sample_size; sample->rows++) {
-        TRY(next_record(ctx, f, &found));
+        st = next_record(ctx, f, &found);
+        if (st != OK && f->fault && source->skips_errors) {
+            error_clear(ctx);
+            st = OK;
+            continue;
+        }
+        TRY(st);
         if (!found)
             break;
-        for (uint32_t i = 0; i < f->width; i++) {
-            const CsvField *field = &f->record.fields[f->field_at[i]];
-            uint32_t had = format->readings[i];
-            if (had && !is_null(format, field))
-                format->readings[i] &= csv_readings(field->text);
-            if (format->readings[i] && format->readings[i] != had)
-                sample->examples[i] = str_copy(scope, field->text);
-            if ((had ^ format->readings[i]) & format_choices(format->readings[i]))
-                format->shown_by[i] = f->layout.dialect.delimiter;
-        }
+        sample_record(scope, sample, f);
     }
     source->rows_estimate += text_input_extrapolate(f->input, sample->rows - before);
 done:
@@ -485,6 +646,25 @@ static Status settle_column(Ctx *ctx, const Sample *sample, uint32_t at)
     return OK;
 }
 
+/* A pattern replaces the detection of its kind of value, so a column that does not follow it is
+   text. */
+static void apply_patterns(ForeignSource *source)
+{
+    CsvFormat *format = source->format;
+
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        uint32_t needed;
+        Oid detected = csv_type(format->readings[i], &needed);
+        bool is_replaced =
+            detected == OID_DATE
+                ? source->date_pattern != NULL
+                : source->timestamp_pattern && (needed & (READS_TIMESTAMP | READS_TIMESTAMPTZ));
+        if (foreign_choose_pattern(source, &source->columns.data[i]) ||
+            (is_replaced && !source->is_declared))
+            format->readings[i] = 0;
+    }
+}
+
 static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
 {
     Status st = OK;
@@ -500,17 +680,23 @@ static Status describe(Ctx *ctx, Scope *scope, ForeignSource *source)
     for (uint32_t i = 0; format->detect && !format->all_text && i < FOREIGN_COLUMNS_MAX; i++)
         format->readings[i] = READS_ANYHOW;
     TRY(foreign_files(ctx, scope, source, &files));
-    do
+    do {
         TRY(sample_file(ctx, scope, sample, &files.data[sampled++]));
-    while (sampled < files.count && sample->rows < (uint64_t)format->sample_size);
+        if (source->unites_names) /* each file has a sample of its own */
+            sample->rows = 0;
+    } while (sampled < files.count &&
+             (source->unites_names || sample->rows < (uint64_t)format->sample_size));
     if (source->columns.count == 0)
         FAIL(ctx, E_BAD_COPY_FORMAT, "file \"%s\" is empty", files.data[0].path);
     source->rows_estimate *= (double)files.count / sampled;
+    apply_patterns(source);
     TRY(check_date_orders(ctx, sample));
     format->decimal = format->decimal ? format->decimal : convention(sample, DECIMALS);
     format->order = format->order ? format->order : convention(sample, ORDERS);
-    for (uint32_t i = 0; i < source->columns.count; i++)
-        TRY(settle_column(ctx, sample, i));
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        if (source->columns.data[i].pattern == NULL)
+            TRY(settle_column(ctx, sample, i));
+    }
 done:
     return st;
 }
@@ -546,14 +732,26 @@ static bool is_unproven(const CsvFile *f, uint32_t column, uint32_t readings)
 }
 
 /* READS_ANYHOW for NULL. In a declared column, a marker such as N/A is NULL only by option. */
-static uint32_t field_readings(const CsvFile *f, const CsvField *field, uint32_t needed)
+static uint32_t field_readings(const CsvFile *f, const CsvField *field, bool is_typed)
 {
     if (is_null(f->format, field))
         return READS_ANYHOW;
-    uint32_t readings = needed ? csv_readings(field->text) : 0;
+    uint32_t readings = is_typed ? csv_readings(field->text) : 0;
     if (readings == READS_ANYHOW && f->layout.declared && str_trim(field->text).len)
         return 0;
     return readings;
+}
+
+/* After an error: the column, from 1, at which a short row ends; 0 if there is none. */
+static uint32_t first_missing_column(const ForeignSource *source, const CsvFile *f)
+{
+    if (!str_is(str_from(f->fault), FAULT_MISSING))
+        return 0;
+    for (uint32_t i = 0; i < foreign_stored_count(source); i++) {
+        if (f->field_at[i] == f->record.count)
+            return i + 1;
+    }
+    return 0;
 }
 
 static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool *found)
@@ -562,16 +760,21 @@ static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool 
     Status st = next_record(ctx, f, found);
 
     scan->line = f->line + f->input->lines_to_error;
+    scan->row_text = f->row_text;
+    scan->fault = (ForeignFault){f->fault, st == OK ? 0 : first_missing_column(scan->source, f)};
     for (uint32_t i = 0; st == OK && *found && i < scan->columns_count; i++) {
         uint32_t at = scan->column_at[i], needed = f->format->readings[at];
-        const CsvField *field = &f->record.fields[f->field_at[at]];
-        uint32_t readings = field_readings(f, field, needed);
+        const ForeignColumn *column = &scan->source->columns.data[at];
         values[i] = (Str){0};
+        if (f->field_at[at] == NOT_FOUND)
+            continue;
+        const CsvField *field = &f->record.fields[f->field_at[at]];
+        uint32_t readings =
+            field_readings(f, field, needed || (column->pattern && f->format->detect));
         if (readings == READS_ANYHOW)
             continue;
         if (is_unproven(f, at, readings))
-            return ambiguous(ctx, format_choices(needed), field->text,
-                             scan->source->columns.data[at].name);
+            return ambiguous(ctx, format_choices(needed), field->text, column->name);
         values[i] = csv_field_text(scope, f->layout.dialect, field);
         if (needed & readings & DECIMALS)
             values[i] = csv_plain_number(values[i], needed == READS_COMMA);
@@ -579,7 +782,7 @@ static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool 
             values[i] = str_trim(values[i]);
         if ((readings & needed) == needed || scan->source->is_declared)
             continue;
-        const ForeignColumn *column = &scan->source->columns.data[at];
+        scan->fault = (ForeignFault){FAULT_CAST, at + 1};
         st = error_raise(
             ctx, E_INVALID_TEXT, "value \"%.*s\" does not fit the %s format of column \"%.*s\"",
             STR_ARGS(values[i]), type_format(scope, column->type), STR_ARGS(column->name));
@@ -591,7 +794,8 @@ static Status next(Ctx *ctx, Scope *scope, ForeignScan *scan, Str *values, bool 
 const ForeignReader csv_reader = {
     .name = "read_csv",
     .options = "delimiter, quote, escape, header, skip, null, encoding, decimal_separator, "
-               "date_order, all_varchar, sample_size, auto_detect",
+               "date_order, all_varchar, sample_size, auto_detect, null_padding, " TEXT_OPTIONS,
+    .path_options = TEXT_PATH_OPTIONS,
     .reads_files = true,
     .describe = describe,
     .start = start,

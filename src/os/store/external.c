@@ -38,6 +38,14 @@ static Status open_bucket(Ctx *ctx, Scope *scope, const char *url, Store **out, 
     return store_open(ctx, scope, scope_strndup(scope, url, length), out);
 }
 
+static GlobMatch match_of(Scope *scope, Str path, size_t literal_bytes, const StoreObject *object)
+{
+    return (GlobMatch){.path = str_to_c(scope, path),
+                       .literal_bytes = MIN(literal_bytes, path.len),
+                       .bytes = object->bytes,
+                       .etag = object->etag ? scope_strdup(scope, object->etag) : NULL};
+}
+
 static Status expand_url(Ctx *ctx, Scope *scope, const char *url, GlobMatches *out)
 {
     Status st = OK;
@@ -62,10 +70,7 @@ static Status expand_url(Ctx *ctx, Scope *scope, const char *url, GlobMatches *o
         if (path.ptr[path.len - 1] != '/' &&
             (str_is(path, url) || glob_matches(scratch, pattern, object->key)))
             array_push(scope, out,
-                       (GlobMatch){str_to_c(scope, path),
-                                   MIN(strlen(bucket->location) + 1 + spelled, path.len),
-                                   object->bytes,
-                                   object->etag ? scope_strdup(scope, object->etag) : NULL});
+                       match_of(scope, path, strlen(bucket->location) + 1 + spelled, object));
     }
 done:
     scope_close(listing);
@@ -79,6 +84,53 @@ Status external_expand(Ctx *ctx, Scope *scope, const char *pattern, GlobMatches 
 
     if (st == OK && out->count == before)
         return error_raise(ctx, E_UNDEFINED_FILE, "no files match \"%s\"", pattern);
+    return st;
+}
+
+static Status list_objects(Ctx *ctx, Scope *scope, const char *url, GlobMatches *out)
+{
+    Status st = OK;
+    Scope *listing = scope_open(scope, "listing");
+    StoreObjects objects = {0};
+    const char *prefix;
+    Store *bucket = NULL;
+
+    TRY(open_bucket(ctx, listing, url, &bucket, &prefix));
+    TRY(s3_store_list(ctx, listing, bucket, str_from(prefix), false, &objects));
+    for (uint32_t i = 0; i < objects.count; i++) {
+        Str path = str_from(scope_printf(listing, "%s/%s", bucket->location, objects.data[i].key));
+        array_push(scope, out, match_of(scope, path, path.len, &objects.data[i]));
+    }
+done:
+    scope_close(listing);
+    return st;
+}
+
+Status external_find(Ctx *ctx, Scope *scope, const char *path, GlobMatch *out, bool *found)
+{
+    GlobMatches objects = {0};
+
+    *out = (GlobMatch){.path = path};
+    if (!is_url(path))
+        return files_exists(ctx, files_os(), path, found);
+    Status st = list_objects(ctx, scope, path, &objects);
+    *found = st == OK && objects.count && strcmp(objects.data[0].path, path) == 0;
+    if (*found)
+        *out = objects.data[0];
+    return st;
+}
+
+Status external_list(Ctx *ctx, Scope *scope, const char *directory, GlobMatches *out)
+{
+    char **names;
+    uint32_t count;
+
+    if (is_url(directory))
+        return list_objects(ctx, scope, scope_printf(scope, "%s/", directory), out);
+    Status st = files_list(ctx, scope, files_os(), directory, &names, &count);
+    for (uint32_t i = 0; st == OK && i < count; i++)
+        array_push(scope, out,
+                   (GlobMatch){.path = scope_printf(scope, "%s/%s", directory, names[i])});
     return st;
 }
 
@@ -119,6 +171,10 @@ Status external_open(Ctx *ctx, const GlobMatch *match, File **out)
     static const FilesOps ops = {.close = object_close, .read = object_read, .size = object_size};
     static Files objects = {&ops};
 
+    if (match->file) {
+        *out = match->file;
+        return OK;
+    }
     if (!is_url(match->path))
         return file_open(ctx, files_os(), match->path, FILE_READ, out);
     Scope *scope = scope_open(NULL, "S3 object");

@@ -10,6 +10,9 @@
 
 /* As glob_expand, but E_UNDEFINED_FILE if nothing matches. */
 Status external_expand(Ctx *ctx, Scope *scope, const char *pattern, GlobMatches *out);
+/* In these two, no character is a wildcard. The second appends the entries of one directory. */
+Status external_find(Ctx *ctx, Scope *scope, const char *path, GlobMatch *out, bool *found);
+Status external_list(Ctx *ctx, Scope *scope, const char *directory, GlobMatches *out);
 /* For reading only, and only with this `ctx`. */
 Status external_open(Ctx *ctx, const GlobMatch *match, File **out);
 

@@ -15,6 +15,7 @@
 typedef enum FeatureEvent {
     FEATURE_REQUEST_STARTS,
     FEATURE_STATEMENT_ENDS, /* the innermost active statement: nested_active_statement */
+    FEATURE_DISCARDS_TEMP,  /* DISCARD TEMP or ALL */
     FEATURE_SESSION_ENDS,
 } FeatureEvent;
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Table functions over outside data: read_parquet, read_csv, read_json and read_postgres. Their
-// arguments are constants, because the data determines the columns. One thread.
+// Table functions over outside data: read_parquet, read_csv, read_json, iceberg_scan and
+// read_postgres. Their arguments are constants, because the data determines the columns. One
+// thread.
 #include "catalog/acl.h"
 #include "foreign/foreign.h"
+#include "os/file.h"
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/external/bind_external.h"
@@ -13,7 +15,7 @@
 static const ForeignReader *find_reader(const AstNode *node)
 {
     static const ForeignReader *const readers[] = {&parquet_reader, &csv_reader, &json_reader,
-                                                   &postgres_reader};
+                                                   &iceberg_reader, &postgres_reader};
     const AstFuncCall *call = (const AstFuncCall *)node;
 
     for (size_t i = 0; node->kind == AST_FUNC_CALL && i < ARRAY_COUNT(readers); i++) {
@@ -37,6 +39,18 @@ static Status bind_argument(Binder *b, Level *level, const AstNode *arg, Expr **
     *out = sql_fold(b->scope, b->env, *out);
 done:
     return st;
+}
+
+/* DuckDB writes an option as name = value, which is a comparison here. */
+static void hint_at_arrow(Binder *b, const AstNode *arg)
+{
+    const AstOp *op = (const AstOp *)arg;
+
+    if (arg->kind != AST_OP || !str_is(op->op.name, "=") || !ast_is(op->left, AST_COLUMN_REF))
+        return;
+    const AstColumnRef *name = (const AstColumnRef *)op->left;
+    if (name->path.count == 1 && !name->star)
+        error_hint(b->ctx, "To set an option, write %s => value.", bind_c(b, name->path.items[0]));
 }
 
 /* A text, or an array of texts. */
@@ -65,6 +79,8 @@ static Status add_locations(Binder *b, Level *level, const AstNode *arg, Foreign
         array_push(b->scope, &source->locations, str_copy(b->scope, strview_str(&name.string)));
     }
 done:
+    if (st == E_UNDEFINED_COLUMN)
+        hint_at_arrow(b, arg);
     return st;
 }
 
@@ -88,7 +104,7 @@ done:
 
 /* Declared columns take the Parquet columns of the same names, converted. */
 static Status select_declared(Binder *b, Level *level, const ForeignSource *declared,
-                              BoundQuery *query)
+                              bool has_filename, BoundQuery *query)
 {
     Status st = OK;
     TargetList stored = {0}, wanted = {0};
@@ -109,6 +125,8 @@ static Status select_declared(Binder *b, Level *level, const ForeignSource *decl
                         &target.expr));
         array_push(b->scope, &wanted, target);
     }
+    if (has_filename)
+        array_push(b->scope, &wanted, array_last(&stored));
     bind_reproject(b, level, &wanted, query);
 done:
     return st;
@@ -118,7 +136,7 @@ Status bind_foreign_source(Binder *b, Level *level, ForeignSource *source, Bound
 {
     Status st = OK;
     const ForeignSource declared = *source;
-    bool is_parquet = source->reader == &parquet_reader;
+    bool is_parquet = source->reader->next == NULL;
 
     if (b->env->on_loop)
         FAIL(b->ctx, STATUS_TO_POOL, "files are not read on the event loop");
@@ -146,7 +164,7 @@ Status bind_foreign_source(Binder *b, Level *level, ForeignSource *source, Bound
                                              .name = source->reader->name,
                                              .column_at = column_at};
     if (is_parquet && source->is_declared)
-        TRY(select_declared(b, level, &declared, out));
+        TRY(select_declared(b, level, &declared, source->has_filename, out));
 done:
     return st;
 }
@@ -182,6 +200,18 @@ done:
     return st;
 }
 
+/* What COPY FROM STDIN has received needs no right to the server's files. */
+static bool take_upload(Binder *b, const AstList *args, ForeignSource *source)
+{
+    if (source->reader != &parquet_reader || args->count || b->env->on_loop)
+        return false;
+    const ForeignSession *session = foreign_session(b->env->session);
+    source->upload = session ? session->upload : NULL;
+    if (source->upload)
+        array_push(b->scope, &source->locations, str_from(source->upload->path));
+    return source->upload != NULL;
+}
+
 Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, const AstNode *call,
                           Plan **out)
 {
@@ -192,8 +222,10 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
     BoundQuery query;
     Column *declared;
 
-    if (reader->reads_files ? !acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES)
-                            : !acl_is_superuser(b->env->catalog, b->role))
+    bool may_read = reader->reads_files
+                        ? acl_has_role(b->env->catalog, b->role, ROLE_READ_SERVER_FILES)
+                        : acl_is_superuser(b->env->catalog, b->role);
+    if (!take_upload(b, args, source) && !may_read)
         FAIL(b->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied for function %s", reader->name);
     if (ast->ordinality)
         return bind_unsupported(b, ast->node.location,
@@ -208,8 +240,11 @@ Status bind_file_function(Binder *b, Level *level, const AstRangeFunction *ast, 
         FAIL(b->ctx, E_UNDEFINED_FUNCTION, "%s needs the name of a file", reader->name);
     TRY(declare_columns(b, &ast->column_defs, source, &declared));
     TRY(bind_foreign_source(b, level, source, &query));
-    if (source->is_declared)
-        TRY(bind_declared_columns(b, level, declared, &query));
+    if (source->is_declared) { /* columns from paths may follow the declared ones */
+        Column *all = scope_new_array(b->scope, Column, query.columns_count);
+        memcpy(all, declared, ast->column_defs.count * sizeof *all);
+        TRY(bind_declared_columns(b, level, all, &query));
+    }
     RangeItem *item = bind_add_query_item(
         b, level, ast->alias ? ast->alias->name : str_from(reader->name), &query);
     item->is_subquery = false;

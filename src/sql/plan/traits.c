@@ -6,6 +6,7 @@
 
 #include "catalog/system_views.h"
 #include "catalog/table_shards.h"
+#include "foreign/foreign.h"
 #include "sql/plan/recheck.h"
 #include "sql/plan/routine_call.h"
 #include "sql/plan/seen_plans.h"
@@ -113,6 +114,8 @@ static void add_plan(Walk *walk, const Plan *plan)
         return;
     if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.view)
         traits->has_placement[plan->virtual_table.view->placement] = true;
+    if (plan->kind == PLAN_VIRTUAL && plan->virtual_table.foreign) /* where their view reads them */
+        traits->has_placement[ON_LEADER] |= plan->virtual_table.foreign->rejects.rejects != NULL;
     traits->has_table |= plan->kind == PLAN_SCAN || plan->kind == PLAN_MODIFY;
     traits->has_virtual_table |= plan->kind == PLAN_VIRTUAL;
     traits->is_recursive |= plan->kind == PLAN_RECURSIVE;

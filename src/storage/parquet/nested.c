@@ -64,11 +64,20 @@ static Status append_struct(Ctx *ctx, NestedReader *reader, const NestedField *f
 
     strbuf_append_char(&reader->text, '{');
     for (const NestedField *member = field->child; member; member = member->next) {
+        size_t start = reader->text.len;
+
         json_append_string(&reader->text, member->name);
         strbuf_append_char(&reader->text, ':');
         TRY(append_field(ctx, reader, member));
-        strbuf_append_char(&reader->text, member->next ? ',' : '}');
+        strbuf_append_char(&reader->text, ',');
+        if (member->is_hidden)
+            reader->text.len = start;
     }
+    if (field->absent.len)
+        strbuf_append_str(&reader->text, field->absent);
+    if (reader->text.ptr[reader->text.len - 1] == ',')
+        reader->text.len--;
+    strbuf_append_char(&reader->text, '}');
 done:
     return st;
 }

@@ -13,6 +13,10 @@ typedef enum NestedKind { NESTED_VALUE, NESTED_STRUCT, NESTED_LIST, NESTED_MAP }
 typedef struct NestedField {
     NestedKind kind;
     Str name;
+    int32_t field_id;
+    /* From reshape.c: the member is left out; and members to add to a struct, each with a comma. */
+    bool is_hidden;
+    Str absent;
     uint8_t definition; /* not NULL from this level on; lists and maps have items above it */
     uint8_t repetition; /* of a list's or map's second and later items */
     uint32_t first_leaf, leaves_end; /* never an empty range */

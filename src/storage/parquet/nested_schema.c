@@ -55,6 +55,7 @@ static NestedField *apply_annotation(SchemaWalk *walk, const SchemaNode *node, N
         return field;
     NestedField *list = field->child, *item = list->child;
     list->name = field->name;
+    list->field_id = field->field_id;
     if (item->kind != NESTED_STRUCT)
         return list;
     /* Maps with composite keys stay lists of key-value structs. */
@@ -73,6 +74,7 @@ static NestedField *read_item(SchemaWalk *walk, const SchemaNode *node, Levels l
 
     *field = (NestedField){.kind = is_group(node) ? NESTED_STRUCT : NESTED_VALUE,
                            .name = node->name,
+                           .field_id = node->field_id,
                            .definition = levels.definition,
                            .first_leaf = walk->column->leaves.count};
     if (levels.depth > DEPTH_MAX)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parsing of key=value directory names, and type inference for the values. Writers percent-encode
-// both parts. See partition.h.
+// Parsing and printing of key=value directory names, and type inference for the values. Writers
+// percent-encode both parts. See partition.h.
 #include "storage/parquet/partition.h"
 
 #include "base/map.h"
@@ -30,7 +30,26 @@ static Str percent_decode(Scope *scope, Str text)
     return str_utf8_valid(str_make(bytes, length), NULL) ? str_make(bytes, length) : text;
 }
 
-/* Advances *path past the next directory that is named key=value. */
+static void percent_encode(StrBuf *out, Str text, bool encodes_first)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = (uint8_t)text.ptr[i];
+        if (c && c < 0x80 && (isalnum(c) || strchr("-_.~", c)) && (i || !encodes_first))
+            strbuf_append_char(out, (char)c);
+        else
+            strbuf_printf(out, "%%%02X", c);
+    }
+}
+
+void partition_append_directory(StrBuf *out, Str key, Str value)
+{
+    strbuf_append_char(out, '/');
+    percent_encode(out, key, key.len && key.ptr[0] == '.'); /* readers skip hidden names */
+    strbuf_append_char(out, '=');
+    percent_encode(out, value.ptr ? value : STR(NULL_VALUE), str_is(value, NULL_VALUE));
+}
+
+/* Advances *path past the next directory that is named key=value. NULL has no pointer. */
 static bool next_pair(Scope *scope, const char **path, ParquetPair *out)
 {
     for (const char *end; (end = strchr(*path, '/')) != NULL;) {
@@ -40,7 +59,8 @@ static bool next_pair(Scope *scope, const char **path, ParquetPair *out)
         if (!equals || equals == part.ptr || !str_utf8_valid(part, NULL))
             continue;
         out->key = percent_decode(scope, str_make(part.ptr, (size_t)(equals - part.ptr)));
-        out->value = percent_decode(scope, str_make(equals + 1, (size_t)(end - equals - 1)));
+        Str value = str_make(equals + 1, (size_t)(end - equals - 1));
+        out->value = str_is(value, NULL_VALUE) ? (Str){0} : percent_decode(scope, value);
         return true;
     }
     return false;
@@ -81,7 +101,7 @@ static Oid infer_type(Scope *scope, const GlobMatches *files, Str key)
     Str value;
 
     for (uint32_t i = 0; i < files->count; i++) {
-        if (!find_value(scope, &files->data[i], key, &value) || str_is(value, NULL_VALUE))
+        if (!find_value(scope, &files->data[i], key, &value) || value.ptr == NULL)
             continue;
         integers = integers && round_trips(scope, OID_INT8, value);
         dates = dates && round_trips(scope, OID_DATE, value);
@@ -125,8 +145,7 @@ Status partition_value(Ctx *ctx, Scope *scope, const GlobMatch *file, const Parq
 
     *out = datum_null(column->type);
     if (find_value(scope, file, column->name, &value))
-        return str_is(value, NULL_VALUE) ? OK
-                                         : type_input(ctx, scope, column->type, value, NULL, out);
+        return value.ptr ? type_input(ctx, scope, column->type, value, NULL, out) : OK;
     if (missing_ok)
         return OK;
     error_raise(ctx, E_UNDEFINED_COLUMN, "path \"%s\" has no partition key \"%.*s\"", file->path,

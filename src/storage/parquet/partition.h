@@ -15,5 +15,8 @@ ParquetColumns partition_columns(Scope *scope, const GlobMatches *files);
 /* E_UNDEFINED_COLUMN if the path lacks the key, unless that is `missing_ok` and gives NULL. */
 Status partition_value(Ctx *ctx, Scope *scope, const GlobMatch *file, const ParquetColumn *column,
                        bool missing_ok, Datum *out);
+/* Appends "/key=value", as one component whatever the two hold. A value without a pointer is NULL.
+ */
+void partition_append_directory(StrBuf *out, Str key, Str value);
 
 #endif

@@ -11,6 +11,12 @@ Status parquet_set_files(Ctx *ctx, Scope *scope, const ParquetSet *set, GlobMatc
     Status st = OK;
 
     *out = (GlobMatches){0};
+    if (set->options.open_file) {
+        array_push(
+            scope, out,
+            (GlobMatch){.path = set->options.open_file->path, .file = set->options.open_file});
+        return OK;
+    }
     for (uint32_t i = 0; i < set->options.patterns_count; i++)
         TRY(external_expand(ctx, scope, str_to_c(scope, set->options.patterns[i]), out));
 done:
@@ -168,6 +174,7 @@ Status parquet_set_describe(Ctx *ctx, Scope *scope, const ParquetSetOptions *opt
         merge_partition_keys(&merge, scratch);
     set->columns = merge.columns.data;
     set->columns_count = merge.columns.count;
+    array_push(scope, &merge.summaries, (ParquetSummary){.distinct = merge.files.count});
     set->summaries = merge.summaries.data;
     *out = set;
 done:
@@ -178,6 +185,12 @@ done:
 static const char *type_name(Scope *scope, SqlType type)
 {
     return type.oid ? type_format(scope, type) : "(unsupported)";
+}
+
+Status parquet_set_path(Ctx *ctx, const GlobMatch *file, Datum *out)
+{
+    *out = datum_string(OID_TEXT, str_from(file->path));
+    return type_check_utf8(ctx, str_from(file->path));
 }
 
 Status parquet_set_source(Ctx *ctx, Scope *scope, const ParquetSet *set,
