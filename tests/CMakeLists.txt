@@ -63,7 +63,7 @@ set_tests_properties("tools/discovery" PROPERTIES LABELS tidy TIMEOUT 60)
 
 # Parquet files exchanged with pyarrow and DuckDB, which tools/setup puts into build/venv.
 if(TARGET dbaspot)
-  foreach(name interop datasets table_files dirty_files)
+  foreach(name interop datasets table_files dirty_files exports)
     add_test(NAME "parquet/${name}"
       COMMAND tests/parquet/${name}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
@@ -176,7 +176,7 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance batching commit_costs constraints copies crash damage delegation diffs early exchange health inverted leases load loops partitions placed prepared promises repair same_sql snapshots standby suite tables triggers visit)
+  foreach(test backup balance batching commit_costs constraints copies crash damage delegation diffs early exchange files health inverted leases load loops partitions placed prepared promises repair same_sql snapshots standby suite tables triggers visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)

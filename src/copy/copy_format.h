@@ -34,8 +34,10 @@ typedef struct CopyOptions {
     bool skips_errors;    /* ON_ERROR ignore */
     int64_t reject_limit; /* 0: none */
     CopyLog log;
+    AstNames partition_by;
+    bool writes_partition_columns, appends;
+    Compression compression; /* of Parquet pages, or of the text files of partitions */
     /* parquet */
-    Compression compression;
     int32_t compression_level; /* 0: the usual one */
     uint32_t group_rows;       /* 0: the usual ones */
 } CopyOptions;

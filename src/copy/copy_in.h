@@ -17,8 +17,9 @@ typedef struct CopyIn {
     Scope *batch_scope;
     CopyOptions options;
     CopyParser *parser;
-    CopyScreen *screen;      /* may be NULL */
-    PlannedStatement target; /* see copy_insert_text */
+    struct CopyUpload *upload; /* of Parquet, in place of the parser and the inserter */
+    CopyScreen *screen;        /* may be NULL */
+    PlannedStatement target;   /* see copy_insert_text */
     const Table *table;
     uint32_t columns_count;    /* in the input */
     const uint32_t *column_at; /* position in the table of each */

@@ -109,14 +109,60 @@ done:
     return st;
 }
 
+static bool is_partition_option(Str name)
+{
+    return str_is(name, "partition_by") || str_is(name, "write_partition_columns") ||
+           str_is(name, "append");
+}
+
+static Status read_partition_option(Ctx *ctx, Scope *scope, const AstOption *option,
+                                    CopyOptions *out)
+{
+    if (str_is(option->name, "append"))
+        return ast_option_bool(ctx, option, &out->appends);
+    if (str_is(option->name, "write_partition_columns"))
+        return ast_option_bool(ctx, option, &out->writes_partition_columns);
+    if (ast_is(option->value, AST_NAME_LIST)) {
+        out->partition_by = ((const AstNameList *)option->value)->names;
+        return OK;
+    }
+    out->partition_by = (AstNames){.count = 1, .items = scope_new(scope, Str)};
+    return ast_option_string(ctx, scope, option, &out->partition_by.items[0]);
+}
+
+static Status check_partitions(Ctx *ctx, const AstList *options, bool is_from, CopyOptions *o)
+{
+    Status st = OK;
+
+    if (o->partition_by.count == 0) {
+        if (o->appends || o->writes_partition_columns)
+            FAIL(ctx, E_INVALID_PARAMETER_VALUE, "COPY %s requires PARTITION_BY",
+                 o->appends ? "APPEND" : "WRITE_PARTITION_COLUMNS");
+        return OK;
+    }
+    if (is_from || o->format == COPY_BINARY)
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "COPY PARTITION_BY cannot be used %s",
+             is_from ? "with COPY FROM" : "in BINARY mode");
+    if (o->format == COPY_PARQUET)
+        return OK;
+    if (ast_option_find(options, "compression") == NULL)
+        o->compression = COMPRESSION_NONE;
+    if (o->compression == COMPRESSION_SNAPPY || o->compression == COMPRESSION_LZ4)
+        FAIL(ctx, E_INVALID_PARAMETER_VALUE, "text files can be compressed with gzip or zstd");
+done:
+    return st;
+}
+
 /* Options of one kind of format given with the other. */
-static Status check_format(Ctx *ctx, const AstList *options, CopyFormat format)
+static Status check_format(Ctx *ctx, const AstList *options, const CopyOptions *o)
 {
     for (uint32_t i = 0; i < options->count; i++) {
         Str name = ((const AstOption *)options->items[i])->name;
-        bool fits = format == COPY_JSON ? str_is(name, "encoding")
-                                        : is_parquet_option(name) == (format == COPY_PARQUET);
-        if (!str_is(name, "format") && !fits)
+        bool fits_all = str_is(name, "format") || is_partition_option(name) ||
+                        (o->partition_by.count && str_is(name, "compression"));
+        bool fits = o->format == COPY_JSON ? str_is(name, "encoding")
+                                           : is_parquet_option(name) == (o->format == COPY_PARQUET);
+        if (!fits_all && !fits)
             return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
                                "COPY option \"%.*s\" is not available with this format",
                                (int)name.len, name.ptr);
@@ -186,6 +232,8 @@ static Status read_option(Ctx *ctx, Scope *scope, const AstOption *option, bool 
         return read_format(ctx, scope, option, out);
     if (is_parquet_option(name))
         return read_parquet_option(ctx, scope, option, out);
+    if (is_partition_option(name))
+        return read_partition_option(ctx, scope, option, out);
     if (str_is(name, "header"))
         return read_header(ctx, scope, option, is_from, out);
     if (str_is(name, "delimiter"))
@@ -299,7 +347,8 @@ Status copy_options(Ctx *ctx, Scope *scope, const AstList *options, bool is_from
             FAIL(ctx, E_SYNTAX, "conflicting or redundant options");
         TRY(read_option(ctx, scope, option, is_from, out));
     }
-    TRY(check_format(ctx, options, out->format));
+    TRY(check_format(ctx, options, out));
+    TRY(check_partitions(ctx, options, is_from, out));
     if (out->format == COPY_JSON && is_from) {
         st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "COPY FROM does not read JSON");
         error_hint(ctx, "Use INSERT with a query on read_json().");

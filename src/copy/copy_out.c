@@ -7,7 +7,51 @@
 #include "copy/copy_target.h"
 #include "func/json_out.h"
 
+#include <errno.h>
+
 #define OUT_PIECE_BYTES ((size_t)64 << 10)
+
+/* A Parquet file is written from front to back, so its bytes can go to the client as they come. */
+typedef struct ClientFile {
+    File file;
+    const CopyOut *out;
+    Ctx *ctx;      /* of the current call */
+    Status status; /* of the last message, which an errno cannot carry */
+} ClientFile;
+
+static int send_piece(File *file, const void *bytes, size_t count, uint64_t offset UNUSED,
+                      size_t *done)
+{
+    ClientFile *self = (ClientFile *)file;
+
+    *done = MIN(count, OUT_PIECE_BYTES);
+    self->status = self->out->send(self->out->send_arg, self->ctx, str_make(bytes, *done));
+    return self->status == OK ? 0 : EIO;
+}
+
+static Status open_parquet(Ctx *ctx, Scope *scope, CopyOut *out)
+{
+    static const FilesOps ops = {.write = send_piece};
+    static Files clients = {&ops};
+
+    if (out->file == NULL) {
+        out->client = scope_new(scope, ClientFile);
+        *out->client = (ClientFile){.file = {&clients, scope_strdup(scope, "stdout")}, .out = out};
+    }
+    return copy_parquet_writer(ctx, scope, out->file ? out->file : &out->client->file,
+                               &out->options, &(CopyFields){out->columns, out->columns_count},
+                               &out->parquet);
+}
+
+/* Without rows, it ends the file. */
+static Status write_parquet(Ctx *ctx, CopyOut *out, const Batch *rows)
+{
+    if (out->client)
+        out->client->ctx = ctx;
+    Status st = rows ? copy_parquet_write(ctx, out->parquet, rows, out->io)
+                     : parquet_writer_finish(ctx, out->parquet, &out->offset);
+    return out->client && out->client->status != OK ? out->client->status : st;
+}
 
 static Status flush_out(CopyOut *out, Ctx *ctx, bool is_last)
 {
@@ -66,7 +110,7 @@ static void make_json_keys(CopyOut *out, Scope *scope)
 {
     out->json_keys = scope_new_array(scope, Str, out->columns_count + 1);
     for (uint32_t i = 0; i < out->columns_count; i++) {
-        Datum name = datum_string(OID_TEXT, str_from(out->plan->result_columns[i].name));
+        Datum name = datum_string(OID_TEXT, out->columns[i].name);
         StrBuf key = {0};
 
         strbuf_append_c(&key, i ? "," : "");
@@ -85,7 +129,7 @@ Status copy_out_batch(void *arg, Ctx *ctx, const Batch *batch)
     if (out->parquet) {
         Batch columns = {batch->rows_count, out->columns_count, batch->columns};
         out->rows += batch->rows_count;
-        return copy_parquet_write(ctx, out->parquet, &columns, out->io);
+        return write_parquet(ctx, out, &columns);
     }
     if (out->options.format == COPY_BINARY)
         TRY(copy_check_row_ids(ctx, out->plan, batch));
@@ -107,28 +151,41 @@ done:
     return st;
 }
 
-static void write_header(CopyOut *out, const PlannedStatement *plan, Scope *scope)
+static void write_header(CopyOut *out, Scope *scope)
 {
-    const char **names = scope_new_array(scope, const char *, plan->result_columns_count + 1);
+    const char **names = scope_new_array(scope, const char *, out->columns_count + 1);
 
+    for (uint32_t i = 0; i < out->columns_count; i++)
+        names[i] = str_to_c(scope, out->columns[i].name);
+    copy_write_header(&out->buffer, &out->options, names, out->columns_count);
+}
+
+void copy_out_describe(Scope *scope, CopyOut *out, const PlannedStatement *plan)
+{
+    RowField *columns = scope_new_array(scope, RowField, plan->result_columns_count + 1);
+
+    /* The plan's own type has the precision that clients are not told. */
     for (uint32_t i = 0; i < plan->result_columns_count; i++)
-        names[i] = plan->result_columns[i].name;
-    copy_write_header(&out->buffer, &out->options, names, plan->result_columns_count);
+        columns[i] = (RowField){str_from(plan->result_columns[i].name),
+                                out->options.format == COPY_PARQUET ? plan->plan->columns[i].type
+                                                                    : plan->result_columns[i].type};
+    out->plan = plan;
+    out->columns = columns;
+    out->columns_count = plan->result_columns_count;
 }
 
 Status copy_out_begin(Ctx *ctx, Scope *scope, CopyOut *out)
 {
     Status st = OK;
-    const PlannedStatement *plan = out->plan;
     CopyColumn *columns = scope_new_array(scope, CopyColumn, out->columns_count + 1);
 
     for (uint32_t i = 0; i < out->columns_count; i++)
         columns[i].force_quote =
             out->options.force_quote_all ||
-            copy_names_include(&out->options.force_quote, str_from(plan->result_columns[i].name));
+            copy_names_include(&out->options.force_quote, out->columns[i].name);
     out->writer = (CopyRowWriter){&out->options, out->io, columns, out->columns_count};
     if (out->options.format == COPY_PARQUET)
-        TRY(copy_parquet_writer(ctx, scope, out->file, &out->options, plan, &out->parquet));
+        TRY(open_parquet(ctx, scope, out));
     else if (out->file)
         out->compressor = compressor_new(scope, out->path);
     if (out->options.format == COPY_JSON)
@@ -136,7 +193,7 @@ Status copy_out_begin(Ctx *ctx, Scope *scope, CopyOut *out)
     if (out->options.format == COPY_BINARY)
         copy_write_binary_start(&out->buffer); /* goes with the first row, as clients expect */
     if (out->options.header != COPY_HEADER_NONE) {
-        write_header(out, plan, scope);
+        write_header(out, scope);
         TRY(copy_encode(ctx, &out->buffer, 0, &out->options, NULL));
         TRY(send_out(out, ctx));
     }
@@ -149,7 +206,7 @@ Status copy_out_end(Ctx *ctx, CopyOut *out)
     Status st = OK;
 
     if (out->parquet)
-        return parquet_writer_finish(ctx, out->parquet, &out->offset);
+        return write_parquet(ctx, out, NULL);
     if (out->options.format == COPY_BINARY)
         copy_write_binary_end(&out->buffer);
     TRY(send_out(out, ctx));

@@ -22,18 +22,17 @@ static bool has_name(const ParquetColumn *columns, uint32_t count, Str name)
 }
 
 Status copy_parquet_writer(Ctx *ctx, Scope *scope, File *file, const CopyOptions *options,
-                           const PlannedStatement *plan, ParquetWriter **out)
+                           const CopyFields *fields, ParquetWriter **out)
 {
-    uint32_t count = plan->result_columns_count;
+    uint32_t count = fields->count;
     ParquetColumn *columns = scope_new_array(scope, ParquetColumn, count + 1);
 
     for (uint32_t i = 0; i < count; i++) {
-        Str name = str_from(plan->result_columns[i].name);
+        Str own = fields->data[i].name, name = own;
         for (uint32_t number = 1; has_name(columns, i, name); number++)
-            name = str_from(scope_printf(scope, "%s_%u", plan->result_columns[i].name, number));
-        /* The plan's own type has the precision that clients are not told. */
+            name = str_from(scope_printf(scope, "%.*s_%u", (int)own.len, own.ptr, number));
         columns[i] = (ParquetColumn){.name = name,
-                                     .type = type_exported(plan->plan->columns[i].type),
+                                     .type = type_exported(fields->data[i].type),
                                      .field_id = PARQUET_NO_FIELD_ID};
     }
     ParquetWriterOptions writer = {.columns = columns,
@@ -196,7 +195,10 @@ Status copy_parquet_source(Ctx *ctx, Scope *scope, Str path, const CopyTarget *t
     Status st = OK;
     const Column *columns = target->table->columns;
     uint32_t count = target->count;
-    ParquetSetOptions options = {.patterns = &path, .patterns_count = 1, .hive_partitioning = true};
+    ParquetSetOptions options = {.patterns = &path,
+                                 .patterns_count = 1,
+                                 .open_file = target->upload,
+                                 .hive_partitioning = true};
     Str *names = scope_new_array(scope, Str, count + 1);
     uint32_t *at = scope_new_array(scope, uint32_t, count + 1);
     ParquetSet *file;
@@ -209,14 +211,15 @@ Status copy_parquet_source(Ctx *ctx, Scope *scope, Str path, const CopyTarget *t
     TRY(check_unused_columns(ctx, scope, file, path, target, at));
     strbuf_append_c(out, " (");
     append_list(out, names, count);
-    strbuf_append_c(out, ") SELECT ");
+    strbuf_append_c(out, ") OVERRIDING SYSTEM VALUE SELECT ");
     for (uint32_t i = 0; i < count; i++) {
         strbuf_append_c(out, i ? ", " : "");
         append_value(out, target->catalog, &file->columns[at[i]],
                      columns[target->column_at[i]].type.oid);
     }
     strbuf_append_c(out, " FROM read_parquet(");
-    sql_quote_literal(out, path);
+    if (target->upload == NULL) /* else the binder finds it in the ForeignSession */
+        sql_quote_literal(out, path);
     strbuf_append_char(out, ')');
 done:
     return st;

@@ -16,11 +16,18 @@ typedef struct CopyTarget {
     const Table *table;
     const uint32_t *column_at;
     uint32_t count;
+    File *upload; /* NULL, or what is read in place of a path */
 } CopyTarget;
 
-/* Columns named and typed as the statement's result; names that come twice get a number. */
+/* The columns that COPY TO writes. */
+typedef struct CopyFields {
+    const RowField *data;
+    uint32_t count;
+} CopyFields;
+
+/* Columns named and typed as `fields`; names that come twice get a number. */
 Status copy_parquet_writer(Ctx *ctx, Scope *scope, File *file, const CopyOptions *options,
-                           const PlannedStatement *plan, ParquetWriter **out);
+                           const CopyFields *fields, ParquetWriter **out);
 
 /* Appends "(columns) SELECT … FROM read_parquet('path')" for table columns column_at[0 .. count).
    The file's columns are taken by name if it has all of them, else by position, which needs as many

@@ -206,6 +206,7 @@ def test_sql_cannot_change_it(site):
         expect(code(client, "alter system set audit_dir = 'off'"), "ALTER SYSTEM")
         for path in (next(directory.glob("*.audit")), directory / "new", site.root / "link/keys", f"{site.root}/a/../a-audit/x"):
             same(code(client, f"copy (select 1) to '{path}'"), "42501")
+        same(code(client, f"copy (select 1 a, 2) to '{directory}/export' (partition_by a)"), "42501")
         same(code(client, f"copy (select 1) to '{directory}.csv'"), None)
         same(client.rows("select enabled, healthy, directory, keys_protected, checkpoint like 'dbaspot-audit-1:%' "
                          "from dbaspot.audit"), [["t", "t", str(directory), "f", "t"]])

@@ -358,16 +358,28 @@ void session_audit_import(Session *session, ByteReader *reader)
 
 // --- what SQL can see and do --------------------------------------------------------------------
 
-Status session_audit_create_file(Session *session, const char *path, File **out)
+Status session_audit_check_path(void *arg, Ctx *ctx, const char *path)
 {
+    const Session *session = arg;
+    Scope *scope = scope_open(NULL, "audit status");
     AuditStatus status = {0};
 
     if (session->audit)
-        audit_log_status(session->node->audit, session->request.scope, &status);
-    if (status.dir && path_is_within(path, status.dir))
-        return error_raise(&session->ctx, E_INSUFFICIENT_PRIVILEGE,
+        audit_log_status(session->node->audit, scope, &status);
+    bool is_within = status.dir && path_is_within(path, status.dir);
+    scope_close(scope);
+    if (is_within)
+        return error_raise(ctx, E_INSUFFICIENT_PRIVILEGE,
                            "permission denied to write into the audit directory");
-    return file_open(&session->ctx, files_os(), path, FILE_WRITE | FILE_EXTERNAL, out);
+    return OK;
+}
+
+Status session_audit_create_file(Session *session, const char *path, File **out)
+{
+    Status st = session_audit_check_path(session, &session->ctx, path);
+
+    return st == OK ? file_open(&session->ctx, files_os(), path, FILE_WRITE | FILE_EXTERNAL, out)
+                    : st;
 }
 
 static void write_secret(RowWriter *writer, bool is_shown, const char *text)

@@ -46,7 +46,9 @@ void session_audit_end(Session *session, bool has_committed);
 void session_audit_export(Session *session, StrBuf *out);
 void session_audit_import(Session *session, ByteReader *reader);
 
-/* Opens a file that a statement writes; 42501 for one in the audit directory. */
+/* 42501 for a path in the audit directory. `arg` is the session. Any thread. */
+Status session_audit_check_path(void *arg, Ctx *ctx, const char *path);
+/* Opens a file that a statement writes, after that check. */
 Status session_audit_create_file(Session *session, const char *path, File **out);
 
 #endif

@@ -6,8 +6,10 @@
 #include "commands/introspect/system_name.h"
 #include "copy/copy_file.h"
 #include "copy/copy_in.h"
-#include "copy/copy_out.h"
+#include "copy/copy_partitions.h"
 #include "copy/copy_target.h"
+#include "copy/copy_upload.h"
+#include "foreign/foreign.h"
 #include "session/audit/audit.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
@@ -118,6 +120,7 @@ void session_copy_free(Run *run)
     if (run->copy_in) {
         session_plan_free(&run->copy_in->target);
         ctx_free(&run->copy_in->late);
+        copy_upload_discard(run->copy_in->upload);
     }
     run->copy_in = NULL;
 }
@@ -196,16 +199,19 @@ static Status plan_parquet(Lifecycle *self, bool is_stale UNUSED)
     strbuf_init(&text);
     session_plan_free(plan);
     self->plan = plan;
-    if (ast->filename.ptr == NULL || ast->where)
-        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY FROM %s is not supported for Parquet",
-             ast->where ? "with WHERE" : "STDIN");
     TRY(find_table(session, ast, &table));
     TRY(copy_find_columns(&session->ctx, scope, table, &ast->columns, &column_at, &count));
     strbuf_append_c(&text, "INSERT INTO ");
     copy_append_table(session->catalog, &text, table);
-    CopyTarget target = {session->catalog, table, column_at, count};
-    TRY(copy_parquet_source(&session->ctx, scope, ast->filename, &target, &text));
-    TRY(copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan));
+    File *upload = ast->filename.ptr ? NULL : copy_upload_file(self->run->copy_in->upload);
+    CopyTarget target = {session->catalog, table, column_at, count, upload};
+    TRY(copy_parquet_source(&session->ctx, scope, upload ? str_from(upload->path) : ast->filename,
+                            &target, &text));
+    ForeignSession *readers = foreign_session(session_info(session));
+    readers->upload = upload;
+    st = copy_plan_text(session, scope, str_copy(scope, strbuf_str(&text)), plan);
+    readers->upload = NULL;
+    TRY(st);
     TRY(copy_check_no_policies(&session->ctx, plan));
     TRY(delegation_admit_copy(session, plan, NULL));
 done:
@@ -245,29 +251,102 @@ static Status copy_from_parquet(Session *session, Run *run)
     return st;
 }
 
+/* The real plan needs the file. This one has its privileges, its locks and its place in a cluster.
+ */
+static Status plan_upload(Lifecycle *self, bool is_stale UNUSED)
+{
+    Status st = OK;
+    Session *session = self->session;
+    const AstCopy *ast = (const AstCopy *)self->ast;
+    CopyIn *copy = self->run->copy_in;
+    uint32_t *column_at;
+
+    session_plan_free(&copy->target);
+    self->plan = &copy->target;
+    TRY(find_table(session, ast, &copy->table));
+    TRY(copy_find_columns(&session->ctx, copy->scope, copy->table, &ast->columns, &column_at,
+                          &copy->columns_count));
+    Str insert = copy_insert_text(session->catalog, copy->scope, copy->table, column_at,
+                                  copy->columns_count, false);
+    TRY(copy_plan_text(session, copy->scope, insert, &copy->target));
+    TRY(copy_check_no_policies(&session->ctx, &copy->target));
+    copy->target.reads_outside = true;
+    TRY(delegation_admit_copy(session, &copy->target, NULL));
+done:
+    return st;
+}
+
+static Status ask_for_input(Session *session, Run *run, bool is_binary)
+{
+    const SessionSink *sink = &session->options.sink;
+
+    if (sink->copy_in == NULL)
+        return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "COPY FROM STDIN is not possible here");
+    Status st = sink->copy_in(sink->arg, &session->ctx, is_binary, run->copy_in->columns_count);
+    if (st == OK) {
+        run->phase = RUN_COPY;
+        run->rows_sent = true; /* it cannot run again without its input */
+    }
+    return st;
+}
+
+static RunAnswer begin_upload(Session *session, Run *run)
+{
+    static const LifecycleOps ops = {.plan = plan_upload};
+    Status st = OK;
+    Scope *scope = session->request.scope;
+    CopyIn *copy = run->copy_in = scope_new(scope, CopyIn);
+
+    ctx_init(&copy->late);
+    copy->scope = scope;
+    copy->upload =
+        copy_upload_new(scope, storage_files(session->node->storage), session->node->temp_dir);
+    TRY(lifecycle_admit(&(Lifecycle){
+        .session = session, .path = PATH_COPY_FROM, .ast = run->ast, .run = run, .ops = &ops}));
+    TRY(ask_for_input(session, run, true));
+    return RUN_COPY_IN;
+done:
+    session_copy_free(run);
+    return session_answer(session, st);
+}
+
+/* After a wait for a lock, it is called again with the same upload. */
+static RunAnswer continue_upload(Session *session, Run *run)
+{
+    CopyIn *copy = run->copy_in;
+    Status st = copy_upload_store(&session->ctx, copy->upload);
+
+    if (st == OK && !copy->client_done)
+        return RUN_COPY_IN;
+    if (st == OK)
+        st = copy_from_parquet(session, run);
+    if (st != STATUS_LOCK_WAIT)
+        session_copy_free(run);
+    return session_answer(session, st);
+}
+
 static RunAnswer copy_from(Session *session, Run *run, const AstCopy *ast)
 {
     Status st = OK;
-    const SessionSink *sink = &session->options.sink;
     CopyOptions options;
 
     TRY(session_txn_ensure(session));
     if (session->routing.context.enabled && !session->nested.frame)
         TRY(delegation_enter_unplanned(session));
     TRY(copy_options(&session->ctx, session->request.scope, &ast->options, true, &options));
+    if (options.format == COPY_PARQUET && ast->where)
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+             "COPY FROM with WHERE is not supported for Parquet");
     if (options.format == COPY_PARQUET)
-        return session_answer(session, copy_from_parquet(session, run));
+        return ast->filename.ptr ? session_answer(session, copy_from_parquet(session, run))
+                                 : begin_upload(session, run);
     TRY(open_copy_in(session, run));
     if (ast->filename.ptr) {
         st = read_file(session, run->copy_in, ast->filename);
         return end_copy_in(session, run, st);
     }
-    if (sink->copy_in == NULL)
-        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY FROM STDIN is not possible here");
-    TRY(sink->copy_in(sink->arg, &session->ctx, run->copy_in->options.format == COPY_BINARY,
-                      run->copy_in->columns_count));
-    run->phase = RUN_COPY;
-    run->rows_sent = true; /* it cannot run again without its input */
+    TRY(ask_for_input(session, run, options.format == COPY_BINARY));
     return RUN_COPY_IN;
 done:
     if (run->copy_in)
@@ -283,12 +362,14 @@ RunAnswer session_copy_continue(Session *session, Run *run)
     if (copy->fail_reason.ptr)
         FAIL(&session->ctx, E_QUERY_CANCELED, "COPY from stdin failed: %.*s",
              (int)copy->fail_reason.len, copy->fail_reason.ptr);
+    if (copy->upload)
+        return continue_upload(session, run);
     TRY(delegation_check_copied(session));
     TRY(insert_rows(session, copy, copy->client_done));
     if (!copy->client_done)
         return RUN_COPY_IN;
 done:
-    return end_copy_in(session, run, st);
+    return copy->upload ? session_answer(session, st) : end_copy_in(session, run, st);
 }
 
 static CopyIn *current_copy(Session *session)
@@ -301,7 +382,9 @@ void session_copy_data(Session *session, Str data)
     if (session_is_streaming(session))
         features_dialect()->receive(session, 'd', data);
     CopyIn *copy = current_copy(session);
-    if (copy)
+    if (copy && copy->upload)
+        copy_upload_add(copy->upload, data);
+    else if (copy)
         copy_parser_feed(copy->parser, data);
     if (copy && session->routing.keeps_copied)
         strbuf_append_str(&session->routing.copied, data);
@@ -399,36 +482,57 @@ done:
     return st;
 }
 
-static Status open_target(Session *session, const AstCopy *ast, CopyOut *out)
-{
-    Status st = OK;
-    const SessionSink *sink = &session->options.sink;
-    char *path;
-
-    if (ast->filename.ptr == NULL) {
-        if (out->options.format == COPY_PARQUET)
-            FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
-                 "COPY TO STDOUT is not supported for Parquet");
-        if (sink->copy_out == NULL || sink->copy_row == NULL)
-            FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY TO STDOUT is not possible here");
-        TRY(sink->copy_out(sink->arg, &session->ctx, out->options.format == COPY_BINARY,
-                           out->options.format == COPY_JSON ? 1 : out->columns_count));
-        goto done;
-    }
-    path = str_to_c(session->request.scope, ast->filename);
-    if (path[0] != '/')
-        FAIL(&session->ctx, E_INVALID_NAME, "relative path not allowed for COPY to file");
-    TRY(session_audit_create_file(session, path, &out->file));
-done:
-    return st;
-}
-
 typedef struct CopyTo {
+    Scope *scope;
     CopyOut out;
+    CopyPartitions *partitions; /* NULL: the rows go to `out` */
     PlannedStatement plan;
     ResultStore *held; /* may be NULL */
     bool has_begun;    /* the client or the file has the header */
 } CopyTo;
+
+static Status open_client(Session *session, const CopyOut *out)
+{
+    Status st = OK;
+    const SessionSink *sink = &session->options.sink;
+    CopyFormat format = out->options.format;
+
+    if (out->options.partition_by.count)
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+             "COPY PARTITION_BY needs a directory, not STDOUT");
+    if (sink->copy_out == NULL || sink->copy_row == NULL)
+        FAIL(&session->ctx, E_FEATURE_NOT_SUPPORTED, "COPY TO STDOUT is not possible here");
+    TRY(sink->copy_out(sink->arg, &session->ctx, format == COPY_BINARY || format == COPY_PARQUET,
+                       format == COPY_JSON ? 1 : out->columns_count));
+done:
+    return st;
+}
+
+static Status open_path(Session *session, CopyTo *copy)
+{
+    const char *path = str_to_c(copy->scope, copy->out.path);
+
+    if (path[0] != '/')
+        return error_raise(&session->ctx, E_INVALID_NAME,
+                           "relative path not allowed for COPY to file");
+    if (copy->out.options.partition_by.count == 0)
+        return session_audit_create_file(session, path, &copy->out.file);
+    size_t length = strlen(path);
+    while (length > 1 && path[length - 1] == '/')
+        length--;
+    CopyDirectory directory = {scope_strndup(copy->scope, path, length), session_work_mem(session),
+                               session_audit_check_path, session};
+    return copy_partitions_begin(&session->ctx, copy->scope, &copy->out, directory,
+                                 &copy->partitions);
+}
+
+static Status write_batch(void *arg, Ctx *ctx, const Batch *batch)
+{
+    CopyTo *copy = arg;
+
+    return copy->partitions ? copy_partitions_add(ctx, copy->partitions, batch)
+                            : copy_out_batch(&copy->out, ctx, batch);
+}
 
 static Status hold_batch(void *arg, Ctx *ctx, const Batch *batch)
 {
@@ -437,16 +541,17 @@ static Status hold_batch(void *arg, Ctx *ctx, const Batch *batch)
     return result_store_add(ctx, copy->held, batch, copy->plan.result_columns_count);
 }
 
-static Status copy_held(Ctx *ctx, Scope *scope, ResultStore *held, CopyOut *out)
+static Status copy_held(Ctx *ctx, Scope *scope, CopyTo *copy)
 {
     Status st = OK;
+    ResultStore *held = copy->held;
     Scope *scratch = scope_open(scope, "held batch");
     Batch part;
 
     for (uint64_t at = 0; at < result_store_rows(held); at += part.rows_count) {
         scope_reset(scratch);
         TRY(result_store_read(ctx, scratch, held, at, &part));
-        TRY(copy_out_batch(out, ctx, &part));
+        TRY(write_batch(copy, ctx, &part));
     }
 done:
     scope_close(scratch);
@@ -457,11 +562,13 @@ static Status begin_output(const Lifecycle *self)
 {
     Session *session = self->session;
     CopyTo *copy = self->arg;
-    Status st = open_target(session, (const AstCopy *)self->run->ast, &copy->out);
+    bool is_to_client = copy->out.path.ptr == NULL;
+    Status st = is_to_client ? open_client(session, &copy->out) : open_path(session, copy);
 
     copy->has_begun = true;
-    self->run->rows_sent = st == OK && copy->out.file == NULL;
-    return st == OK ? copy_out_begin(&session->ctx, session->request.scope, &copy->out) : st;
+    self->run->rows_sent = st == OK && is_to_client;
+    return st == OK && !copy->partitions ? copy_out_begin(&session->ctx, copy->scope, &copy->out)
+                                         : st;
 }
 
 static Status plan_output(Lifecycle *self, bool is_stale UNUSED)
@@ -471,8 +578,8 @@ static Status plan_output(Lifecycle *self, bool is_stale UNUSED)
 
     session_plan_free(&copy->plan);
     TRY(plan_copy_to(self->session, self->run, (const AstCopy *)self->run->ast, &copy->plan));
-    self->plan = copy->out.plan = &copy->plan;
-    copy->out.columns_count = copy->plan.result_columns_count;
+    self->plan = &copy->plan;
+    copy_out_describe(copy->scope, &copy->out, &copy->plan);
     TRY(delegation_admit_copy(self->session, &copy->plan, NULL));
 done:
     return st;
@@ -491,7 +598,7 @@ static Status execute_output(Lifecycle *self)
     }
     Status st = begin_output(self);
 
-    return st == OK ? run_plan(self, (ExecSink){copy_out_batch, &copy->out}, NULL) : st;
+    return st == OK ? run_plan(self, (ExecSink){write_batch, copy}, NULL) : st;
 }
 
 static Status deliver_output(Lifecycle *self)
@@ -503,10 +610,11 @@ static Status deliver_output(Lifecycle *self)
 
     if (copy->held) {
         TRY(begin_output(self));
-        TRY(copy_held(ctx, self->run->scope, copy->held, &copy->out));
+        TRY(copy_held(ctx, self->run->scope, copy));
     }
-    TRY(copy_out_end(ctx, &copy->out));
-    if (copy->out.file == NULL && sink->copy_done)
+    TRY(copy->partitions ? copy_partitions_end(ctx, copy->partitions)
+                         : copy_out_end(ctx, &copy->out));
+    if (copy->out.path.ptr == NULL && sink->copy_done)
         TRY(sink->copy_done(sink->arg, ctx));
 done:
     return st;
@@ -524,7 +632,8 @@ static RunAnswer copy_to(Session *session, Run *run, const AstCopy *ast)
 {
     static const LifecycleOps ops = {plan_output, execute_output, deliver_output, rewind_output};
     Status st = OK;
-    CopyTo copy = {.out = {.io = &session->io,
+    CopyTo copy = {.scope = scope_open(session->request.scope, "copy to"),
+                   .out = {.io = &session->io,
                            .path = ast->filename,
                            .send = session->options.sink.copy_row,
                            .send_arg = session->options.sink.arg}};
@@ -545,6 +654,7 @@ static RunAnswer copy_to(Session *session, Run *run, const AstCopy *ast)
                                    .arg = &copy}));
     snprintf(run->tag, sizeof run->tag, "COPY %llu", (unsigned long long)out->rows);
 done:
+    scope_close(copy.scope);
     if (out->file)
         file_close(out->file);
     strbuf_free(&out->buffer);
