@@ -33,12 +33,15 @@ struct OpenQuery {
     Ctx deferred; /* the error of reading its shards ahead, which has ended the stream's work */
 };
 
+TempPlace session_temp_place(Session *session)
+{
+    return (TempPlace){storage_files(session->node->storage), session->node->temp_dir,
+                       tenancy_temp_space(session), quota_spill_open(tenancy_quota(session))};
+}
+
 ResultStore *session_result_store(Session *session, Scope *scope)
 {
-    TempPlace place = {storage_files(session->node->storage), session->node->temp_dir,
-                       tenancy_temp_space(session), quota_spill_open(tenancy_quota(session))};
-
-    return result_store_new(scope, place, session_work_mem(session));
+    return result_store_new(scope, session_temp_place(session), session_work_mem(session));
 }
 
 static bool reads_shards(const Session *session, const PlannedStatement *statement)

@@ -23,7 +23,9 @@ typedef struct OpenQueryOptions {
 
 /* The setting, but never so much that one operator could leave the others nothing. */
 size_t session_work_mem(const Session *session);
-/* An empty store within that. */
+/* Where the session's temporary files lie, and the limits that they count against. */
+TempPlace session_temp_place(Session *session);
+/* An empty store within work_mem. */
 ResultStore *session_result_store(Session *session, Scope *scope);
 
 /* False if the SELECT had better run to its end at once. */

@@ -4,6 +4,7 @@
 // resource groups. Each stores properties of a role.
 #include "commands/security/security_ddl.h"
 
+#include "catalog/predefined_roles.h"
 #include "catalog/security/tenant.h"
 #include "catalog/table_layout.h"
 #include "commands/acl/privilege.h"
@@ -25,7 +26,6 @@ static const struct {
     bool of_groups;
 } limits[] = {
 #define TENANT_LIMIT(id, name, kind, of_groups) [id] = {name, kind, of_groups},
-#include "catalog/predefined_roles.h"
 #include "catalog/security/tenant_limits.def"
 #undef TENANT_LIMIT
 };
