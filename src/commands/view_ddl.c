@@ -7,6 +7,7 @@
 #include "catalog/postgres18/shapes.h"
 #include "catalog/property/origins.h"
 #include "commands/acl/privilege.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/property/properties.h"
 #include "commands/stored/stored.h"
@@ -331,6 +332,8 @@ Status ddl_create_view(Ddl *d, const AstCreateView *ast)
     TRY(ddl_resolve_view(d, d->bind, &view));
     TRY(catalog_put(d->ctx, d->catalog, &view.object));
     TRY(check_updatable(d, ast, &query));
+    if (old)
+        TRY(incremental_ddl_view_replaced(d, view.object.oid));
 done:
     return st;
 }

@@ -3,6 +3,8 @@
 // Variance and standard deviation. Integers and numerics: exact sums of x and x*x, one
 // division at the end, so that digits are PostgreSQL's. Floats: Youngs and Cramer's method, as
 // PostgreSQL. See agg.h.
+#include "func/agg_variance.h"
+
 #include "func/agg.h"
 #include "func/numeric/sum.h"
 
@@ -133,35 +135,12 @@ static bool is_short(const NumericSum *sum)
            sum->scale <= NUMERIC_PRECISION_MAX;
 }
 
-/* n * squares - sum^2 */
-static Status numerator(AggCall *call, const VarState *s, Numeric *out)
+/* Turns n * squares - sum^2 into the result. An infinite input has made that difference NaN. */
+static Status divide(AggCall *call, VarianceKind kind, int64_t count, Numeric *out)
 {
     Status st = OK;
+    Numeric divisor = numeric_from_scaled((int128_t)count * (count - kind.is_sample), 0);
 
-    if (is_short(&s->sum) && is_short(&s->squares) && s->squares.scale == 2 * s->sum.scale &&
-        s->sum.scale >= 0) {
-        *out = numeric_from_scaled(
-            s->squares.partial * s->sum.count - s->sum.partial * s->sum.partial, s->squares.scale);
-        return OK;
-    }
-    Numeric sum, count = numeric_from_int64(s->sum.count);
-    TRY(numeric_sum_total(call, &s->sum, &sum));
-    TRY(numeric_sum_total(call, &s->squares, out));
-    TRY(numeric_mul(call->ctx, call->scope, &sum, &sum, &sum));
-    TRY(numeric_mul(call->ctx, call->scope, out, &count, out));
-    TRY(numeric_sub(call->ctx, call->scope, out, &sum, out));
-done:
-    return st;
-}
-
-/* (n * squares - sum^2) / (n * (n - sample)); an infinite input makes the difference NaN. */
-static Status finish_one(AggCall *call, const VarState *s, bool sample, bool deviation,
-                         Numeric *out)
-{
-    Status st = OK;
-    Numeric divisor = numeric_from_scaled((int128_t)s->sum.count * (s->sum.count - sample), 0);
-
-    TRY(numerator(call, s, out));
     if (numeric_is_special(out))
         goto done;
     if (numeric_signum(out) <= 0) {
@@ -169,8 +148,40 @@ static Status finish_one(AggCall *call, const VarState *s, bool sample, bool dev
         goto done;
     }
     TRY(numeric_div(call->ctx, call->scope, out, &divisor, out));
-    if (deviation)
+    if (kind.is_deviation)
         TRY(numeric_sqrt_to_scale(call->ctx, call->scope, out, out->scale, out));
+done:
+    return st;
+}
+
+Status variance_of_sums(AggCall *call, VarianceKind kind, int64_t count, Numeric sum,
+                        Numeric squares, Numeric *out)
+{
+    Status st = OK;
+    Numeric n = numeric_from_int64(count);
+
+    TRY(numeric_mul(call->ctx, call->scope, &sum, &sum, &sum));
+    TRY(numeric_mul(call->ctx, call->scope, &squares, &n, out));
+    TRY(numeric_sub(call->ctx, call->scope, out, &sum, out));
+    TRY(divide(call, kind, count, out));
+done:
+    return st;
+}
+
+static Status finish_one(AggCall *call, const VarState *s, VarianceKind kind, Numeric *out)
+{
+    Status st = OK;
+    Numeric sum, squares;
+
+    if (is_short(&s->sum) && is_short(&s->squares) && s->squares.scale == 2 * s->sum.scale &&
+        s->sum.scale >= 0) {
+        *out = numeric_from_scaled(
+            s->squares.partial * s->sum.count - s->sum.partial * s->sum.partial, s->squares.scale);
+        return divide(call, kind, s->sum.count, out);
+    }
+    TRY(numeric_sum_total(call, &s->sum, &sum));
+    TRY(numeric_sum_total(call, &s->squares, &squares));
+    TRY(variance_of_sums(call, kind, s->sum.count, sum, squares, out));
 done:
     return st;
 }
@@ -187,7 +198,8 @@ static Status finish(AggCall *call, void *const *states, uint32_t count, Vector 
         if (s->sum.count <= sample)
             bitmap_clear(vector_make_validity(out, call->scope, count), i);
         else
-            TRY(finish_one(call, s, sample, deviation, &vector_flat(out, Numeric)[i]));
+            TRY(finish_one(call, s, (VarianceKind){sample, deviation},
+                           &vector_flat(out, Numeric)[i]));
     }
 done:
     return st;
@@ -314,3 +326,13 @@ VARIANCE_AGG(var_pop_float, _float, false, false)
 VARIANCE_AGG(var_samp_float, _float, true, false)
 VARIANCE_AGG(stddev_pop_float, _float, false, true)
 VARIANCE_AGG(stddev_samp_float, _float, true, true)
+
+bool agg_is_variance(const AggInfo *info, VarianceKind *out)
+{
+#define IS(prefix) \
+    (info->finish == agg_##prefix##_finish || info->finish == agg_##prefix##_float_finish)
+    *out = (VarianceKind){.is_sample = IS(var_samp) || IS(stddev_samp),
+                          .is_deviation = IS(stddev_pop) || IS(stddev_samp)};
+    return out->is_sample || out->is_deviation || IS(var_pop);
+#undef IS
+}

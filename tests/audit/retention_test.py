@@ -582,6 +582,20 @@ def test_erase_covers_materialized_views(site):
 
 
 @case
+def test_erase_covers_the_states_of_rollups(site):
+    server, word = site.start("a"), planted()
+    incremental = "create materialized view {} with (incremental = on) as {}".format
+    sql(server, "create table t (id int primary key, s text); create table u (s text)",
+        f"insert into t select i, case i when 16 then '{word}' else 'x' end from generate_series(1, 40) i",
+        incremental("states", "select first(s, id), count(distinct s), approx_top_k(s, 3) from u right join t using (s)"),
+        "create view texts as select s from u", incremental("above", "table texts"), incremental("below", "table t"),
+        "create or replace view texts as select s from below", "refresh materialized view above")
+    same(erase(server, "delete from t where id = 16"), [])
+    same(traces(site.data("a"), word), [])
+    same(sql(server, "select first, count, (select count(*) from above) from states"), [["x", "1", "39"]])
+
+
+@case
 def test_erase_reports_and_resumes(site):
     server, word = start(site), planted()
     sql(server, "create table t (id text primary key)", "create publication p for table t",

@@ -18,7 +18,10 @@ from fixture import ROUNDS, SEED, STEADY, Client, Cluster, case, expect, kill, s
 TABLES = """
     create table a (id int primary key, g int, n int, x numeric, f float8, s text, pad int);
     create table b (id int primary key, g int, p numeric(9, 2), span interval);
-    create table c (g int, tag text);
+    create table c (g int, tag text) partition by list (g);
+    create table c_low partition of c for values in (0, 1);
+    create table c_rest partition of c default;
+    create view tagged as select b.id, b.p, c.g, tag from c full join b on b.g = c.g and p < 30;
     create index on a (g)"""
 VIEWS = {
     "plain": "select g, n % 3 m, upper(s) s from a where n > 20",
@@ -31,9 +34,15 @@ VIEWS = {
     "triple": "select b.g, tag, sum(n * p), avg(span), max(p) - min(n) d from a, b, c"
               " where a.g = b.id and b.g = c.g group by 1, 2 having count(*) > 2",
     "mirror": "select l.g, count(*), max(r.p) from b l join b r on l.g = r.id group by 1",
+    "varied": "select g, count(distinct n) d, stddev(x), bool_or(n > 90), approx_count_distinct(s), last(n, id), median(n)"
+              " from a group by g",
+    "padded": "select b.g, count(n), count(distinct a.g) d, max(s) from b left join a on a.g = b.id group by 1",
+    "layered": "select t.g, tag, sum(c), min(lo) from tagged t left join grouped on grouped.g = t.id group by 1, 2",
 }
 LEVELS = ("read committed", "repeatable read", "serializable")
 CONFLICTS = ("40001", "40P01", "23505", "55P03")
+REATTACH = ("alter table c detach partition c_low; delete from c_low where tag = 't0';"
+            " alter table c attach partition c_low for values in (0, 1)")
 CREATE = "create materialized view {} with (incremental = on) as {}"
 
 
@@ -76,6 +85,8 @@ def change(rng):
         f" when matched then update set p = {n / 2}, g = {n % 3}"
         f" when not matched then insert values (i, {n % 3}, {n / 4}, '{n} hours 1 day')",
         f"insert into c values ({n % 3}, 't{key % 2}'), ({n % 3}, null)",
+        f"update c set g = {n % 3} where tag = 't{key % 2}' and g = {group}",
+        f"insert into c_low values ({n % 2}, 't{key % 2}')",
         f"with gone as (delete from c where g = {group} returning g) update b set p = 1"
         " where id in (select g from gone)",
     ])
@@ -91,7 +102,7 @@ def transaction(client, rng):
             [change(rng)], [comparison(name, rng.choice(["true", f"g = {rng.randrange(5)}"]))],
             ["savepoint s", change(rng), "rollback to s"],
             [f"refresh materialized view concurrently {name}"],
-            [rng.choice([f"refresh materialized view {name}", "truncate c"])]], [20, 12, 2, 4, 1])[0]
+            [rng.choice([f"refresh materialized view {name}", "truncate c", REATTACH])]], [20, 12, 2, 4, 1.5])[0]
     gid = rng.getrandbits(60)
     steps += rng.choices([["commit"], ["rollback"],
                           [f"prepare transaction '{gid}'", f"commit prepared '{gid}'"]], [8, 1, 1])[0]
@@ -203,19 +214,17 @@ def test_loads_and_ddl(site):
 @case
 def test_errors_and_privileges(site):
     server = site.start("a")
-    sql(server, TABLES, "create view v as table a; create table parts (i int) partition by hash (i)",
+    sql(server, TABLES, "create table parent (i int); create table child () inherits (parent)",
         "create function one(int) returns int immutable return 1",
-        "create extension vector; create table points (e vector(2)); insert into points values ('[1,2]')",
         CREATE.format("m", "select g, sum(100 / n) from a group by g"))
     refused = [CREATE.format("r", query) for query in (
         "select distinct g from a", "select g from a order by g", "select g from a limit 1",
-        "select n from a left join b using (g)", "select stddev(n) from a", "select now() from a",
-        "select count(distinct g) from a", "select g from a group by rollup (g)", "select 1",
+        "select now() from a", "select g from a group by rollup (g)", "select 1",
         "select g from a where g in (select g from b)", "select g from a union all select g from b",
-        "select rank() over () from a", "table v", "table m", "table parts", "select one(g) from a",
+        "select rank() over () from a", "table parent", "select one(g) from a",
         "select relname from pg_class", "select ctid t from a", "select g from a for update",
         "select g from a tablesample bernoulli (50) repeatable (1)",
-        "select avg(e) from points", "select sum(e) from points", "select count(*) from a where a is not null", "select a from a",
+        "select count(*) from a where a is not null", "select a from a",
         "select max(c) from (select count(*) c from a group by g) q")]
     refused += ["alter table a alter n type numeric"]
     refused += ["create table r (i int) with (incremental = on)", "create unique index on m (sum)",
@@ -270,13 +279,17 @@ def test_types_and_query_forms(site):
         ("e", "e"), ("i / 10.0", "m"), ("j", "array[i]"), ("repeat(s, 900)", "d"), ("s::varchar(4)", "w"),
         ("date_trunc('month', d)", 's collate "en-x-icu"'), ("s::char(4)", "s::char(3)"), ("i > 5", "i::float4"))]
     queries += ["select sum(w), avg(w), sum(i::int2) a, sum(i::float4) b, sum(m) c, sum(w * w) d from t",
+                "select e, count(distinct j), count(distinct e) d, approx_top_k(e, 2), first(j, i), last(e, d), bit_or(i::bit(8)),"
+                " avg(array[i, 1]::vector), max(s collate \"en-x-icu\"), var_pop(w), sum(distinct m) from t group by 1",
+                "select t.i, u.s, known from t full join t u on u.e = t.e and u.i = t.i + 1"
+                " left join (values (40, true)) l (i, known) on l.i = t.i",
                 "select from t", "select i, s, count(*) from t group by i",
                 "with q as (select i + 1 k, s from t) select s, sum(k) from q natural join t group by s",
                 "select count(*) from t, public.t u where t.i < u.w", "select count(*) from t where false",
                 "select * from (select e, count(*) c from t group by e) q where c > 3",
                 "select t.s, array[u.i]::positive[] from t join t u using (i) where array[t.i]::positive[] <> '{31}'"]
     with Client(site.start("a")) as client:
-        client.rows("create type mood as enum ('b', 'a'); create domain positive as int check (value > 0);"
+        client.rows("create extension vector; create type mood as enum ('b', 'a'); create domain positive as int check (value > 0);"
                     " create table t (i int primary key, e mood, j jsonb, s text, d timestamp, w numeric(30, 4), m money)")
         for number, query in enumerate(queries):
             client.rows(CREATE.format(f"v{number}", query))
@@ -385,11 +398,12 @@ def test_failover(program):
 @case
 def test_text_search_changes_recompute_views(site):
     queries = {"named": "SELECT id, to_tsvector('mine', body) FROM texts", "by_row": "SELECT id, to_tsvector(config, body) FROM chosen",
-               "matching": "SELECT count(*) FROM texts WHERE to_tsvector('mine', body) @@ 'the'::tsquery"}
+               "matching": "SELECT count(*) FROM texts WHERE to_tsvector('mine', body) @@ 'the'::tsquery", "indirect": "TABLE parsed"}
     with Client(site.start("a")) as c:
         c.rows("""CREATE TEXT SEARCH CONFIGURATION mine (COPY = english); CREATE TEXT SEARCH DICTIONARY words (TEMPLATE = simple);
             CREATE TABLE texts (id int PRIMARY KEY, body text); INSERT INTO texts VALUES (1, 'the foxes');
-            CREATE TABLE chosen AS SELECT *, 'mine'::regconfig AS config FROM texts""")
+            CREATE TABLE chosen AS SELECT *, 'mine'::regconfig AS config FROM texts;
+            CREATE VIEW parsed AS SELECT to_tsvector('mine', body) FROM texts""")
         for name, query in queries.items():
             c.rows(f"CREATE MATERIALIZED VIEW {name} WITH (incremental = on) AS {query}")
         for change in ("ALTER TEXT SEARCH CONFIGURATION mine ALTER MAPPING FOR asciiword WITH words",

@@ -9,7 +9,7 @@
 
 #define PROPERTY_ORIGINS "origins"
 
-/* Position 0 has no relation. Types are left out, because incremental views do not keep them. */
+/* Position 0 has no relation. Types are left out, because some stored views lack them. */
 static Oid *relations_read(Scope *scope, const Catalog *catalog, const View *view)
 {
     Oid *relations = scope_new_array(scope, Oid, view->sources_count + 1);

@@ -18,6 +18,12 @@ Status incremental_ddl_recompute(Ddl *d, Oid oid);
 /* REFRESH CONCURRENTLY: locks the tables without waiting (55P03), then folds the change log. */
 Status incremental_ddl_lock_sources(Ddl *d, const Table *view);
 Status incremental_ddl_fold(Ddl *d, const Table *view);
+/* After `table` has become a partition of `parent`, or has ceased to be one. */
+Status incremental_ddl_relink(Ddl *d, Oid parent, Oid table);
+/* After an ordinary view has got another query: checks and empties the views that read it. */
+Status incremental_ddl_view_replaced(Ddl *d, Oid replaced);
+/* The incremental views of the current database. */
+OidList incremental_ddl_views(Ddl *d);
 /* Before any object is dropped. */
 Status incremental_ddl_drop(Ddl *d, const Object *object);
 /* Before any object is stored; `before` is NULL for a new one. */

@@ -11,6 +11,7 @@
 #include "catalog/types/row_type.h"
 #include "catalog/types/system_column.h"
 #include "commands/acl/privilege.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/stored/stored.h"
 #include "commands/table/foreign_key.h"
@@ -500,6 +501,7 @@ static Status attach(Ddl *d, const Table *parent, const Table *table, const AstP
     }
     TRY(ddl_inherit(d, parent->object.oid, oid, (OidList){0}));
     TRY(ddl_inherit_triggers(d, parent->object.oid, oid));
+    TRY(incremental_ddl_relink(d, parent->object.oid, oid));
 done:
     return st;
 }

@@ -5,6 +5,7 @@
 // that may still use it through its parent, and removes the link. FINALIZE is the second alone.
 #include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
+#include "commands/incremental/incremental_ddl.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/online.h"
@@ -67,7 +68,8 @@ static Status unlink_partition(Ddl *d, const Partition *partition)
 {
     Status st = OK;
     DropSet *set = ddl_drop_new(d, false);
-    ClassObjects triggers = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, partition->table);
+    Oid parent = partition->head.parent, table = partition->table;
+    ClassObjects triggers = catalog_parts(d->catalog, d->scope, OBJECT_TRIGGER, table);
 
     TRY(ddl_remove(d, &partition->head.object));
     for (uint32_t i = 0; i < triggers.count; i++) {
@@ -75,6 +77,7 @@ static Status unlink_partition(Ddl *d, const Partition *partition)
             ddl_drop_add(set, &triggers.data[i]->object);
     }
     TRY(ddl_drop_run(set));
+    TRY(incremental_ddl_relink(d, parent, table));
 done:
     return st;
 }

@@ -154,44 +154,37 @@ done:
 
 // --- incremental views --------------------------------------------------------------------------
 
-typedef struct ViewSearch {
-    Ddl *d;
-    OidList views;
-} ViewSearch;
-
-static bool add_view(void *arg, const Object *object)
+/* Whether the table has a column that names configurations or dictionaries. */
+static bool has_choice(const Ddl *d, const Object *table)
 {
-    ViewSearch *search = arg;
+    Oid row = catalog_object_type(table);
 
-    if (object->database == search->d->bind->database && incremental_state_relation(object))
-        array_push(search->d->scope, &search->views, object->oid);
-    return true;
+    return row && (catalog_type_contains(d->catalog, row, OID_REGCONFIG) ||
+                   catalog_type_contains(d->catalog, row, OID_REGDICTIONARY));
 }
 
-/* Whether the view's tables have a column that names configurations or dictionaries. */
-static bool reads_choice(const Ddl *d, const View *view)
+static bool view_may_use(Ddl *d, const Table *view, Oid changed)
 {
-    for (uint32_t i = 0; i < view->sources_count; i++) {
-        const Object *table = catalog_by_oid(d->catalog, view->sources[i].oid);
-        Oid row = table ? catalog_object_type(table) : 0;
+    Relations sources = incremental_sources(d->catalog, d->scope, view);
+    IndexSearch search = {d, changed, {0}};
 
-        if (row && (catalog_type_contains(d->catalog, row, OID_REGCONFIG) ||
-                    catalog_type_contains(d->catalog, row, OID_REGDICTIONARY)))
+    for (uint32_t i = 0; i < sources.count; i++) {
+        const Object *source = sources.data[i];
+        if (has_choice(d, source) || (source->kind == OBJECT_VIEW &&
+                                      uses_changed(&search, ((const View *)source)->query_sql)))
             return true;
     }
-    return false;
+    return uses_changed(&search, view->definition->query_sql);
 }
 
 static Status recompute_views(Ddl *d, Oid changed)
 {
     Status st = OK;
-    ViewSearch search = {.d = d};
+    OidList views = incremental_ddl_views(d);
 
-    catalog_each(d->catalog, OBJECT_TABLE, add_view, &search);
-    for (uint32_t i = 0; i < search.views.count; i++) {
-        const Table *view = (const Table *)catalog_by_oid(d->catalog, search.views.data[i]);
-        if (view && (uses_changed(&(IndexSearch){d, changed, {0}}, view->definition->query_sql) ||
-                     reads_choice(d, view->definition)))
+    for (uint32_t i = 0; i < views.count; i++) {
+        const Table *view = (const Table *)catalog_by_oid(d->catalog, views.data[i]);
+        if (view && view_may_use(d, view, changed))
             TRY(incremental_ddl_recompute(d, view->object.oid));
     }
 done:

@@ -1,41 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The change log of a view. An entry holds rows of one batch: the source's number, the row count,
-// and for each row a "removed" byte and the columns that the view reads. A value is its length plus
-// one (0 for NULL; one byte, or LONG_VALUE and four) and its bytes.
+// the partition's relation if the source is partitioned, and for each row a "removed" byte and the
+// columns that the view reads. A value is its length plus one (0 for NULL; one byte, or
+// LOG_LONG_VALUE and four) and its bytes.
+#include "catalog/partition/inheritance.h"
 #include "exec/incremental/incremental_int.h"
 #include "txn/quota.h"
 #include "txn/spot/append.h"
 #include "types/numeric.h"
 
-#define LONG_VALUE      255
 #define ENTRY_BYTES_MAX (64u << 10)
 #define HEADER_BYTES    5
 #define KEY_BYTES       25
-#define ENTRIES_AT_ONCE 64
-
-typedef ARRAY(uint32_t) Positions;
 
 struct ChangeLog {
     ChangeLog *next; /* for the table's next view */
     RelationId state;
     uint8_t source;
+    RelationId partition; /* 0: the table is the source itself */
     uint32_t table_width;
     Positions columns;
     bool is_like_next; /* they get the same entries */
-    StrBuf *entry;     /* shared with `next` */
+    StrBuf *entry;
 };
-
-static Positions logged_columns(Scope *scope, const Table *view, const Table *table)
-{
-    Positions columns = {0};
-
-    for (uint32_t i = 0; i < table->columns_count; i++) {
-        if (incremental_reads_column(view, table, i))
-            array_push(scope, &columns, i);
-    }
-    return columns;
-}
 
 static Str entry_key(char key[KEY_BYTES], AppendPosition at)
 {
@@ -91,6 +79,45 @@ Status incremental_corrupt(Ctx *ctx)
 
 // --- writing ------------------------------------------------------------------------------------
 
+ChangeLog *change_log_of_source(Scope *scope, const Table *view, const Relations *sources,
+                                uint32_t source, const Table *table)
+{
+    const Table *root = (const Table *)sources->data[source];
+    bool is_partition = root->object.oid != table->object.oid;
+    ChangeLog *log = scope_new(scope, ChangeLog);
+
+    *log = (ChangeLog){.state = incremental_state_relation(&view->object),
+                       .source = (uint8_t)source,
+                       .partition = is_partition ? table->relation_id : 0,
+                       .table_width = table->columns_count,
+                       .entry = scope_new(scope, StrBuf)};
+    strbuf_init_in(log->entry, scope);
+    for (uint32_t i = 0; i < root->columns_count; i++) {
+        if (!incremental_reads_column(view, sources, root, i))
+            continue;
+        const Column *column =
+            is_partition ? table_column_named(table, root->columns[i].name) : &root->columns[i];
+        ASSERT(column); /* a column that a view reads is neither added nor dropped */
+        array_push(scope, &log->columns, is_partition ? (uint32_t)(column - table->columns) : i);
+    }
+    return log;
+}
+
+Positions change_log_columns(const ChangeLog *log)
+{
+    return log->columns;
+}
+
+static bool are_alike(const ChangeLog *a, const ChangeLog *b)
+{
+    bool is_same = a->source == b->source && a->partition == b->partition &&
+                   a->columns.count == b->columns.count;
+
+    for (uint32_t i = 0; is_same && i < a->columns.count; i++)
+        is_same = a->columns.data[i] == b->columns.data[i];
+    return is_same;
+}
+
 ChangeLog *change_log_new(Scope *scope, const ExecEnv *env, const Table *table)
 {
     ChangeLog *first = NULL;
@@ -98,24 +125,18 @@ ChangeLog *change_log_new(Scope *scope, const ExecEnv *env, const Table *table)
 
     for (Str rest = table->object.properties; rest.len && incremental_next_view(&rest, &oid);) {
         const Table *view = (const Table *)catalog_by_oid(env->catalog, oid);
-        uint32_t source = view ? incremental_source_number(view, table->object.oid) : UINT32_MAX;
-        if (source == UINT32_MAX)
-            continue;
-        ChangeLog *log = scope_new(scope, ChangeLog);
-        *log = (ChangeLog){.next = first,
+        Relations sources = view ? incremental_sources(env->catalog, scope, view) : (Relations){0};
 
-                           .state = incremental_state_relation(&view->object),
-                           .source = (uint8_t)source,
-                           .table_width = table->columns_count,
-                           .columns = logged_columns(scope, view, table),
-                           .entry = first ? first->entry : scope_new(scope, StrBuf)};
-        log->is_like_next =
-            first && first->source == source && first->columns.count == log->columns.count;
-        for (uint32_t i = 0; log->is_like_next && i < log->columns.count; i++)
-            log->is_like_next = first->columns.data[i] == log->columns.data[i];
-        if (!first)
-            strbuf_init_in(log->entry, scope);
-        first = log;
+        for (const Table *above = table; above;
+             above = catalog_partition_parent(env->catalog, scope, above->object.oid)) {
+            uint32_t source = incremental_source_number(&sources, above->object.oid);
+            if (source == UINT32_MAX)
+                continue;
+            ChangeLog *log = change_log_of_source(scope, view, &sources, source, table);
+            log->next = first;
+            log->is_like_next = first && are_alike(first, log);
+            first = log;
+        }
     }
     return first;
 }
@@ -138,8 +159,8 @@ static void put_row(const ChangeLog *log, const Vector *columns, uint32_t row, b
         } else {
             Datum value = datum_from_vector(v, row);
             Str bytes = incremental_value_bytes(&value);
-            bytes_put_u8(out, (uint8_t)MIN(bytes.len + 1, LONG_VALUE));
-            if (bytes.len + 1 >= LONG_VALUE)
+            bytes_put_u8(out, (uint8_t)MIN(bytes.len + 1, LOG_LONG_VALUE));
+            if (bytes.len + 1 >= LOG_LONG_VALUE)
                 bytes_put_u32(out, (uint32_t)bytes.len + 1);
             strbuf_append_str(out, bytes);
         }
@@ -164,6 +185,20 @@ static uint32_t put_change(const ChangeLog *log, ModifyKind kind, const Batch *r
     return 0;
 }
 
+Str change_log_entry(const ChangeLog *log, ModifyKind kind, const Batch *rows, uint32_t *row)
+{
+    uint32_t count = 0;
+
+    strbuf_clear(log->entry);
+    strbuf_append(log->entry, (uint8_t[HEADER_BYTES]){log->source}, HEADER_BYTES);
+    if (log->partition)
+        bytes_put_u32(log->entry, log->partition);
+    while (*row < rows->rows_count && log->entry->len < ENTRY_BYTES_MAX)
+        count += put_change(log, kind, rows, (*row)++);
+    memcpy(log->entry->ptr + 1, &count, sizeof count);
+    return count ? strbuf_str(log->entry) : STR("");
+}
+
 /* INCREMENTAL-1 */
 Status change_log_add(Ctx *ctx, Txn *txn, ChangeLog *log, ModifyKind kind, const Batch *rows)
 {
@@ -174,17 +209,12 @@ Status change_log_add(Ctx *ctx, Txn *txn, ChangeLog *log, ModifyKind kind, const
         while (last->is_like_next)
             last = last->next;
         for (uint32_t row = 0; row < rows->rows_count;) {
-            uint32_t count = 0;
-            strbuf_clear(log->entry);
-            strbuf_append(log->entry, (uint8_t[HEADER_BYTES]){log->source}, HEADER_BYTES);
-            while (row < rows->rows_count && log->entry->len < ENTRY_BYTES_MAX)
-                count += put_change(log, kind, rows, row++);
-            memcpy(log->entry->ptr + 1, &count, sizeof count);
-            for (const ChangeLog *to = log; count && to != last->next; to = to->next) {
+            Str entry = change_log_entry(log, kind, rows, &row);
+            for (const ChangeLog *to = log; entry.len && to != last->next; to = to->next) {
                 if (kind != MODIFY_DELETE)
-                    TRY(quota_charge(ctx, txn_quota(txn), (int64_t)log->entry->len));
+                    TRY(quota_charge(ctx, txn_quota(txn), (int64_t)entry.len));
                 TRY(txn_put_unlocked(ctx, txn, to->state, entry_key(key, txn_append_position(txn)),
-                                     strbuf_str(log->entry)));
+                                     entry));
             }
         }
     }
@@ -192,101 +222,24 @@ done:
     return st;
 }
 
-// --- reading ------------------------------------------------------------------------------------
-
-typedef ARRAY(Str) Entries;
-
-/* Integers of 4 and 8 bytes, the most common values, without a call. False for anything else. */
-static ALWAYS_INLINE bool take_integer(Str *rest, const Vector *v, uint32_t row)
-{
-    size_t size = v->phys == PHYS_INT32 ? sizeof(int32_t) : sizeof(int64_t);
-
-    if ((v->phys != PHYS_INT32 && v->phys != PHYS_INT64) || rest->len <= size ||
-        (uint8_t)*rest->ptr != size + 1)
-        return false;
-    if (v->phys == PHYS_INT32)
-        memcpy((int32_t *)v->values + row, rest->ptr + 1, sizeof(int32_t));
-    else
-        memcpy((int64_t *)v->values + row, rest->ptr + 1, sizeof(int64_t));
-    *rest = str_make(rest->ptr + size + 1, rest->len - size - 1);
-    return true;
-}
-
-static void take_value(Scope *scope, ByteReader *in, const Batch *delta, Vector *v, uint32_t row)
-{
-    uint32_t length = bytes_take_u8(in);
-
-    if (length == LONG_VALUE)
-        length = bytes_take_u32(in);
-    Str bytes = bytes_take(in, length ? length - 1 : 0);
-    if (!phys_has_payload(v->phys) && bytes.len == phys_size[v->phys]) {
-        memcpy((char *)v->values + row * bytes.len, bytes.ptr, bytes.len);
-        return;
-    }
-    Datum value = {.type = v->type, .is_null = length == 0};
-    if (length && !datum_from_flat_bytes(bytes, &value))
-        in->bad = true;
-    incremental_set_value(scope, v, delta->rows_count, row, &value);
-}
-
-static Status decode(Maintenance *m, Scope *scope, const Table *table, const Entries *entries,
-                     Batch *delta)
-{
-    Positions logged = logged_columns(scope, m->view, table);
-    uint32_t row = 0, width = table->columns_count;
-
-    delta->columns_count = width + 1;
-    delta->columns = scope_new_array(scope, Vector, width + 1);
-    for (uint32_t i = 0; i < width; i++)
-        vector_init_const(&delta->columns[i], scope, table->columns[i].type, NULL);
-    for (uint32_t i = 0; i < logged.count; i++)
-        vector_init_flat(&delta->columns[logged.data[i]], scope,
-                         table->columns[logged.data[i]].type, delta->rows_count);
-    vector_init_flat(&delta->columns[width], scope, sql_type(OID_BOOL), delta->rows_count);
-    for (uint32_t e = 0; e < entries->count; e++) {
-        ByteReader in = {.rest = entries->data[e]};
-        for (; in.rest.len && !in.bad && row < delta->rows_count; row++) {
-            vector_flat(&delta->columns[width], uint8_t)[row] = bytes_take_u8(&in) != 0;
-            for (uint32_t i = 0; i < logged.count; i++) {
-                Vector *v = &delta->columns[logged.data[i]];
-                if (!take_integer(&in.rest, v, row))
-                    take_value(scope, &in, delta, v, row);
-            }
-        }
-        if (in.bad || in.rest.len)
-            return incremental_corrupt(m->ctx);
-    }
-    return row == delta->rows_count ? OK : incremental_corrupt(m->ctx);
-}
-
-Status change_log_read(Maintenance *m, Scope *scope, RawScan *scan, size_t bytes_max, Batch *deltas,
-                       bool *is_last)
+Status change_log_decode(Ctx *ctx, Scope *scope, const RowCodec *codec, Str old, Str row,
+                         ModifyKind *kind, Batch *out)
 {
     Status st = OK;
-    const View *definition = m->view->definition;
-    Entries entries[INCREMENTAL_SCANS_MAX] = {0};
-    Str keys[ENTRIES_AT_ONCE], values[ENTRIES_AT_ONCE];
-    uint32_t count = 1;
+    Batch before;
 
-    for (size_t bytes = 0; count && bytes < bytes_max;) {
-        TRY(ctx_check_cancel(m->ctx));
-        TRY(table_raw_scan_next(m->ctx, scan, keys, values, ENTRIES_AT_ONCE, &count));
-        for (uint32_t i = 0; i < count; i++) {
-            ByteReader in = {.rest = values[i]};
-            uint32_t source = bytes_take_u8(&in), rows = bytes_take_count(&in, 1);
-            if (in.bad || source >= definition->sources_count)
-                return incremental_corrupt(m->ctx);
-            deltas[source].rows_count += rows;
-            array_push(scope, &entries[source], str_copy(scope, in.rest));
-            bytes += values[i].len;
-        }
+    *kind = row.ptr ? MODIFY_INSERT : MODIFY_DELETE;
+    TRY(row_decode(ctx, scope, codec, row.ptr ? &row : &old, 1, out));
+    if (!row.ptr || !old.ptr)
+        return OK;
+    *kind = MODIFY_UPDATE;
+    TRY(row_decode(ctx, scope, codec, &old, 1, &before));
+    Vector *both = scope_new_array(scope, Vector, 2 * out->columns_count + 1);
+    for (uint32_t i = 0; i < out->columns_count; i++) {
+        both[i] = out->columns[i];
+        both[out->columns_count + i] = before.columns[i];
     }
-    *is_last = count == 0;
-    for (uint32_t i = 0; i < definition->sources_count; i++) {
-        const Object *table = catalog_by_oid(m->env.catalog, definition->sources[i].oid);
-        if (deltas[i].rows_count)
-            TRY(decode(m, scope, (const Table *)table, &entries[i], &deltas[i]));
-    }
+    *out = (Batch){1, 2 * out->columns_count, both};
 done:
     return st;
 }

@@ -2,12 +2,12 @@
 //
 // Decides from the bound, unoptimised plan whether a view's query and indexes can be maintained.
 // Called by DDL; maintenance itself relies on these checks.
-#include "exec/incremental/accumulator.h"
 #include "exec/incremental/incremental_int.h"
 
 typedef struct Check {
     Scope *scope;
     const ViewQuery *query;
+    uint32_t joins_count;
     const char *refused;
 } Check;
 
@@ -16,9 +16,35 @@ Status incremental_refuse(Ctx *ctx, const char *what)
     Status st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
                             "incremental materialized views do not support %s", what);
 
-    error_hint(ctx, "The query may use filters, inner joins, and GROUP BY with count, sum, avg, "
-                    "min and max.");
+    error_hint(ctx, "The query may use filters, joins and one GROUP BY. To aggregate twice, read "
+                    "another incremental materialized view.");
     return st;
+}
+
+/* Whether it puts values into a document, in a form that settings or names of labels decide. */
+static bool prints_by_settings(const Expr *agg)
+{
+    bool is_bound = false;
+
+    for (uint32_t i = 0; i < agg->args_count; i++)
+        is_bound |= type_is_settings_bound(agg->args[i]->type.oid);
+    return is_bound && (agg->type.oid == OID_JSON || agg->type.oid == OID_JSONB) &&
+           !agg_picks_by_key(agg->agg.info);
+}
+
+static const char *refused_aggregate(Scope *scope, const Expr *agg)
+{
+    const AggInfo *info = agg->agg.info;
+
+    if (info->is_routine)
+        return "user-defined aggregates";
+    if (info->known == AGG_ANY_VALUE) /* the binder's own has no location */
+        return agg->location < 0 ? "grouping under a nondeterministic collation" : "any_value";
+    if (info->ordered && !info->ordered_set && !agg->agg.distinct && agg->agg.order_count == 0)
+        return scope_printf(scope, "%s without ORDER BY", info->name);
+    if (prints_by_settings(agg))
+        return scope_printf(scope, "%s of values whose text is not immutable", info->name);
+    return NULL;
 }
 
 static bool check_node(void *arg, Expr *expr)
@@ -32,15 +58,8 @@ static bool check_node(void *arg, Expr *expr)
         check->refused = "user-defined functions";
     else if (calls && expr->func.info->result == OID_RECORD) /* ADD COLUMN would change them */
         check->refused = "row values";
-    else if (expr->kind == EXPR_AGG && expr->location < 0 &&
-             expr->agg.info->known == AGG_ANY_VALUE) /* the binder's own */
-        check->refused = "grouping under a nondeterministic collation";
-    else if (expr->kind == EXPR_AGG && accumulator_kind(expr) == ACCUMULATE_NONE)
-        check->refused =
-            scope_printf(check->scope, "the aggregate %s(%s)", expr->agg.info->name,
-                         expr->args_count ? type_info(expr->args[0]->type.oid)->name : "*");
-    else if (expr->kind == EXPR_AGG && expr->agg.distinct)
-        check->refused = "DISTINCT in aggregates";
+    else if (expr->kind == EXPR_AGG)
+        check->refused = refused_aggregate(check->scope, expr);
     return check->refused == NULL;
 }
 
@@ -58,12 +77,13 @@ static const char *refused_operator(const ViewQuery *query, const Plan *plan)
 {
     switch (plan->kind) {
     case PLAN_FILTER:
-    case PLAN_PROJECT: return NULL;
-    case PLAN_SCAN: return plan->scan.with_key ? "system columns or TABLESAMPLE" : NULL;
-    case PLAN_JOIN:
-        if (plan->join.type != JOIN_INNER)
-            return "outer joins";
-        return plan->join.dependent ? "LATERAL" : NULL;
+    case PLAN_PROJECT:
+    case PLAN_VALUES: return NULL;
+    case PLAN_SCAN:
+        return plan->columns_count > plan->scan.table->columns_count
+                   ? "system columns or TABLESAMPLE"
+                   : NULL;
+    case PLAN_JOIN: return plan->join.dependent ? "LATERAL" : NULL;
     case PLAN_AGGREGATE:
         if (plan != query->aggregate)
             return "aggregation below a join or another aggregation";
@@ -71,15 +91,15 @@ static const char *refused_operator(const ViewQuery *query, const Plan *plan)
     case PLAN_ASOF_JOIN: return "ASOF JOIN";
     case PLAN_DISTINCT: return "DISTINCT";
     case PLAN_SORT: return "ORDER BY";
-    case PLAN_LIMIT: return "LIMIT or OFFSET";
-    case PLAN_SETOP: return "UNION, INTERSECT or EXCEPT";
+    case PLAN_LIMIT: return plan->limit.is_barrier ? NULL : "LIMIT or OFFSET";
+    case PLAN_SETOP: return plan->setop.of_partitions ? NULL : "UNION, INTERSECT or EXCEPT";
     case PLAN_CTE:
     case PLAN_RECURSIVE: return "materialized or recursive WITH queries";
     case PLAN_WINDOW: return "window functions";
     case PLAN_FUNCTION:
     case PLAN_PROJECT_SET: return "set-returning functions";
     case PLAN_LOCK_ROWS: return "row locks";
-    default: return "sources other than tables";
+    default: return "sources other than tables and views";
     }
 }
 
@@ -88,6 +108,7 @@ static void check_plan(Check *check, Plan *plan)
     if (plan == NULL || check->refused)
         return;
     check->refused = refused_operator(check->query, plan);
+    check->joins_count += plan->kind == PLAN_JOIN;
     plan_each_expr(plan, check_expr, check);
     check_plan(check, plan->children[0]);
     check_plan(check, plan->children[1]);
@@ -148,10 +169,15 @@ Status incremental_check(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table
 {
     Status st = OK;
     ViewQuery query;
-    Check check = {scope, &query, NULL};
+    Check check = {.scope = scope, .query = &query};
 
     TRY(view_query_bind(ctx, scope, env, view, &query));
     check_plan(&check, query.statement.plan);
+    if (check.joins_count >= INCREMENTAL_SCANS_MAX)
+        check.refused = scope_printf(scope, "more than %d tables", INCREMENTAL_SCANS_MAX);
+    if (incremental_sources(env->catalog, scope, view).count > INCREMENTAL_SOURCES_MAX)
+        check.refused =
+            scope_printf(scope, "more than %d tables and views", INCREMENTAL_SOURCES_MAX);
     if (check.refused)
         return incremental_refuse(ctx, check.refused);
     if (index)

@@ -2,56 +2,24 @@
 //
 // Views with aggregation. The state of each changed group is loaded, updated, and passed through
 // the rest of the query (HAVING and the select list) to give the group's row. A stored state is the
-// row id (0 if HAVING hides the group), the number of input rows, and the accumulators.
+// row id (0 if HAVING hides the group), the number of input rows, the spans and the accumulators.
+#include "exec/incremental/groups.h"
+
 #include "base/scratch.h"
 #include "exec/agg/agg_table.h"
-#include "exec/incremental/accumulator.h"
-#include "exec/incremental/incremental_int.h"
-#include "os/crypto.h"
+#include "exec/incremental/state/summary.h"
 #include "sql/plan/effects.h"
 #include "types/compare.h"
 
-/* Longer group keys are stored as their SHA-256. */
-#define PLAIN_KEY_BYTES_MAX 512
-/* With more groups to read again, a scan is cheaper than a list of their keys. */
-#define LISTED_GROUPS_MAX   4096
-#define MAP_SLOT_BYTES      96
+#define MAP_SLOT_BYTES 96
 
-typedef struct Group {
-    Str key;
-    uint64_t row_id;
-    int64_t rows;
-    bool is_stored, is_stale, has_row;
-    Datum *values;        /* of the GROUP BY expressions */
-    Accumulator states[]; /* by column of the aggregate */
-} Group;
-
-typedef ARRAY(Group *) GroupList;
-
-typedef struct Groups {
-    uint32_t keys_count, width;
-    AccumulatorSpec *specs; /* by column of the aggregate */
-    GroupList all;
-    Group **writing; /* the groups that tags count from */
-} Groups;
-
-static Status encode_key(Maintenance *m, const Batch *batch, uint32_t row)
+Status group_encode_key(Maintenance *m, const Batch *batch, uint32_t row)
 {
-    Status st = OK;
-    uint8_t digest[DIGEST_BYTES_MAX];
-    size_t length;
-
     strbuf_clear(&m->key);
     strbuf_append_char(&m->key, STATE_GROUP);
     for (uint32_t i = 0; i < m->groups->keys_count; i++)
         key_append(&m->key, &(KeyColumn){.type = batch->columns[i].type}, &batch->columns[i], row);
-    if (m->key.len > PLAIN_KEY_BYTES_MAX) {
-        TRY(crypto_digest(m->ctx, DIGEST_SHA256, strbuf_str(&m->key), digest, &length));
-        m->key.len = 1;
-        strbuf_append(&m->key, digest, length);
-    }
-done:
-    return st;
+    return view_store_shorten_key(m);
 }
 
 static Status load_group(Maintenance *m, Group *group)
@@ -67,6 +35,10 @@ static Status load_group(Maintenance *m, Group *group)
     ByteReader in = {.rest = str_copy(m->scope, bytes)};
     group->row_id = bytes_take_u64(&in);
     group->rows = (int64_t)bytes_take_u64(&in);
+    for (uint32_t i = 0; i < m->groups->spanned.count; i++) {
+        group->spans[i].low = (int64_t)bytes_take_u64(&in);
+        group->spans[i].high = (int64_t)bytes_take_u64(&in);
+    }
     for (uint32_t i = 0; i < m->groups->width; i++) {
         if (m->groups->specs[i].kind != ACCUMULATE_NONE)
             accumulator_decode(&m->groups->specs[i], &in, &group->states[i]);
@@ -83,7 +55,7 @@ static Status find_group(Maintenance *m, const Batch *batch, uint32_t row, Group
     Groups *groups = m->groups;
     size_t bytes = sizeof(Group) + groups->width * sizeof(Accumulator);
 
-    TRY(encode_key(m, batch, row));
+    TRY(group_encode_key(m, batch, row));
     *out = strmap_get(m->changes, strbuf_str(&m->key));
     if (*out)
         return OK;
@@ -91,6 +63,7 @@ static Status find_group(Maintenance *m, const Batch *batch, uint32_t row, Group
                      bytes + groups->keys_count * sizeof(Datum) + 2 * m->key.len + MAP_SLOT_BYTES));
     Group *group = *out = scope_alloc(m->scope, bytes);
     group->key = str_copy(m->scope, strbuf_str(&m->key));
+    group->spans = spans_new(m->scope, groups);
     group->values = scope_new_array(m->scope, Datum, groups->keys_count);
     for (uint32_t i = 0; i < groups->keys_count; i++) {
         Datum value = datum_from_vector(&batch->columns[i], row);
@@ -104,42 +77,100 @@ done:
     return st;
 }
 
+/* Adds a column to the rows that the terms compute. It is NULL where `agg` skips the row. */
+static uint32_t add_output(Maintenance *m, Expr *value, const Expr *agg)
+{
+    if (agg && agg->agg.filter)
+        value = expr_guarded(m->scope, agg->agg.filter, value);
+    array_push(m->scope, &m->outputs, value);
+    return m->outputs.count - 1;
+}
+
+static void open_key(Maintenance *m, AccumulatorSpec *spec, Expr *key)
+{
+    spec->input = key->type;
+    spec->input_at = add_output(m, key, NULL);
+    /* A group shows the least form that its rows have. */
+    spec->kind = type_has_one_form(key->type) ? ACCUMULATE_NONE : ACCUMULATE_MIN;
+}
+
+static Status open_aggregate(Maintenance *m, AccumulatorSpec *spec, const Expr *agg)
+{
+    Status st = OK;
+
+    spec->agg = agg;
+    accumulator_choose(spec);
+    spec->input_at = add_output(m, accumulator_input(spec), agg);
+    if (spec->kind == ACCUMULATE_PICK)
+        spec->value_at = add_output(m, agg->args[0], agg);
+    if (spec->kind != ACCUMULATE_MERGED)
+        return OK;
+    TRY(summaries_open(m->ctx, m->scope, &m->env, agg, &spec->summaries));
+    if (m->rebuilds) /* nothing will be removed */
+        TRY(summaries_settle(spec->summaries));
+done:
+    return st;
+}
+
 Status groups_open(Maintenance *m)
 {
+    Status st = OK;
     const AggregatePlan *plan = &m->shape.aggregate->aggregate;
     Groups *groups = m->groups = scope_new(m->scope, Groups);
     Group *total;
 
+    m->input = m->shape.aggregate->children[0];
+    m->outputs = (ExprList){0};
     groups->keys_count = plan->groups.count;
     groups->width = plan->groups.count + plan->aggs.count;
     groups->specs = scope_new_array(m->scope, AccumulatorSpec, groups->width);
     for (uint32_t i = 0; i < groups->width; i++) {
         AccumulatorSpec *spec = &groups->specs[i];
         *spec = (AccumulatorSpec){.ctx = m->ctx, .scope = m->scope, .buffer = &m->value};
-        if (i < groups->keys_count) {
-            spec->input = plan->groups.data[i]->type;
-            /* A group shows the least form that its rows have. */
-            spec->kind = type_has_one_form(spec->input) ? ACCUMULATE_NONE : ACCUMULATE_MIN;
-        } else {
-            const Expr *agg = plan->aggs.data[i - groups->keys_count];
-            spec->input = agg->args_count ? agg->args[0]->type : sql_type(OID_BOOL);
-            spec->kind = accumulator_kind(agg);
-        }
+        if (i < groups->keys_count)
+            open_key(m, spec, plan->groups.data[i]);
+        else
+            TRY(open_aggregate(m, spec, plan->aggs.data[i - groups->keys_count]));
     }
+    groups->spanned = spans_choose(m->scope, &plan->groups);
+    for (uint32_t i = 0; i < groups->spanned.count; i++)
+        add_output(m, groups->spanned.data[i], NULL);
     /* Without GROUP BY there is one group, even if it has no rows. */
-    return groups->keys_count ? OK : find_group(m, &(Batch){0}, 0, &total);
+    if (groups->keys_count == 0)
+        TRY(find_group(m, &(Batch){0}, 0, &total));
+done:
+    return st;
 }
 
-static Status accumulate(const Groups *groups, Group *group, const Batch *batch, uint32_t row,
-                         int sign)
+/* Leaves *sign only if the row is the group's first or last with its value, and else makes it 0. */
+static Status count_distinct(Maintenance *m, const Group *group, uint32_t column,
+                             const Vector *values, uint32_t row, int *sign)
+{
+    if (vector_is_null(values, row))
+        return OK;
+    strbuf_clear(&m->key);
+    bytes_put_u8(&m->key, STATE_DISTINCT);
+    strbuf_append_str(&m->key, group->key);
+    bytes_put_u32(&m->key, column);
+    key_append(&m->key, &(KeyColumn){.type = values->type}, values, row);
+    return tally_add(m, *sign, sign);
+}
+
+static Status accumulate(Maintenance *m, Group *group, const Batch *batch, uint32_t row, int sign)
 {
     Status st = OK;
+    const Groups *groups = m->groups;
 
     group->rows += sign;
+    spans_widen(m, group, batch, row, sign);
     for (uint32_t i = 0; i < groups->width; i++) {
-        if (groups->specs[i].kind != ACCUMULATE_NONE)
-            TRY(accumulator_add(&groups->specs[i], &group->states[i], &batch->columns[i], row,
-                                sign));
+        const AccumulatorSpec *spec = &groups->specs[i];
+        int change = sign;
+
+        if (spec->is_distinct)
+            TRY(count_distinct(m, group, i, &batch->columns[spec->input_at], row, &change));
+        if (spec->kind != ACCUMULATE_NONE && change)
+            TRY(accumulator_add(spec, &group->states[i], batch, row, change));
     }
 done:
     return st;
@@ -167,84 +198,13 @@ Status groups_add(Maintenance *m, const Batch *batch, const int8_t *signs)
             continue;
         if (*group == NULL)
             TRY(find_group(m, batch, row, group));
-        TRY(accumulate(m->groups, *group, batch, row, signs[row]));
+        TRY(accumulate(m, *group, batch, row, signs[row]));
     }
-done:
-    return st;
-}
-
-// --- groups that have lost their minimum or maximum ---------------------------------------------
-
-static Status refill(void *arg, Ctx *ctx UNUSED, const Batch *batch)
-{
-    Status st = OK;
-    Maintenance *m = arg;
-
-    for (uint32_t row = 0; row < batch->rows_count; row++) {
-        TRY(encode_key(m, batch, row));
-        Group *group = strmap_get(m->changes, strbuf_str(&m->key));
-        if (group && group->is_stale)
-            TRY(accumulate(m->groups, group, batch, row, 1));
-    }
-done:
-    return st;
-}
-
-/* "key IN (the groups' values)"; NULL if that would not be safe or would miss a group. */
-static Expr *key_condition(Scope *scope, Expr *key, uint32_t column, const GroupList *stale)
-{
-    if (stale->count > LISTED_GROUPS_MAX || expr_is_partial(key) || !type_has_one_form(key->type))
-        return NULL;
-    Expr *in = expr_new(scope, EXPR_IN, sql_type(OID_BOOL), stale->count + 1);
-    in->args[0] = key;
-    for (uint32_t i = 0; i < stale->count; i++) {
-        if (stale->data[i]->values[column].is_null)
-            return NULL;
-        in->args[i + 1] = expr_const(scope, &stale->data[i]->values[column]);
-    }
-    return in;
-}
-
-static Status reread_stale(Maintenance *m)
-{
-    Status st = OK;
-    Groups *groups = m->groups;
-    GroupList stale = {0};
-    ExprList conditions = {0};
-    ViewQuery query;
-
-    for (uint32_t g = 0; g < groups->all.count; g++) {
-        Group *group = groups->all.data[g];
-        if (group->rows < 0)
-            return incremental_corrupt(m->ctx);
-        for (uint32_t i = 0; i < groups->width; i++)
-            group->is_stale |= !accumulator_is_known(&group->states[i]);
-        if (!group->is_stale)
-            continue;
-        group->rows = 0;
-        memset(group->states, 0, groups->width * sizeof(Accumulator));
-        array_push(m->scope, &stale, group);
-    }
-    if (stale.count == 0)
-        return OK;
-    TRY(view_query_bind_again(m, m->scope, &query));
-    for (uint32_t i = 0; i < groups->keys_count; i++) {
-        Expr *condition =
-            key_condition(m->scope, query.aggregate->aggregate.groups.data[i], i, &stale);
-        if (condition)
-            array_push(m->scope, &conditions, condition);
-    }
-    TRY(view_query_run_input(m, &query, conditions, &(ExecSink){refill, m}));
 done:
     return st;
 }
 
 // --- writing ------------------------------------------------------------------------------------
-
-static bool exists(const Groups *groups, const Group *group)
-{
-    return group->rows > 0 || groups->keys_count == 0;
-}
 
 /* The aggregate's output for the groups being written, tagged with their numbers. */
 static Status make_results(Maintenance *m, Scope *scope, uint32_t count, Batch *out)
@@ -260,7 +220,7 @@ static Status make_results(Maintenance *m, Scope *scope, uint32_t count, Batch *
                          count);
     for (uint32_t g = 0; g < count; g++) {
         const Group *group = groups->writing[g];
-        if (!exists(groups, group))
+        if (!group_exists(groups, group))
             continue;
         for (uint32_t i = 0; i < width; i++) {
             Datum value;
@@ -303,17 +263,9 @@ done:
 /* Passes the aggregate's output through HAVING and the select list. */
 static Status write_results(Maintenance *m, const Batch *results)
 {
-    Status st = OK;
-    ViewQuery query;
-    Batch picked;
-
-    if (view_query_pick(m, m->scratch, m->shape.aggregate, results, &picked))
-        return write_rows(m, m->ctx, &picked);
-    TRY(view_query_bind_again(m, m->scratch, &query));
-    view_query_replace(&query, query.aggregate, results);
-    TRY(view_query_run(m, &query, &(ExecSink){write_rows, m}));
-done:
-    return st;
+    return variant_run(m, m->shape.statement.plan,
+                       &(Term){.node = m->shape.aggregate, .rows = results},
+                       view_query_columns(m->scratch, &m->shape), &(ExecSink){write_rows, m});
 }
 
 static Status write_state(Maintenance *m, Group *group)
@@ -329,14 +281,18 @@ static Status write_state(Maintenance *m, Group *group)
     }
     if (!m->keeps_state)
         return OK;
-    if (!exists(groups, group))
+    if (!group_exists(groups, group))
         return group->is_stored ? view_store_write(m, m->state, group->key, (Str){0}) : OK;
     strbuf_clear(&m->value);
     bytes_put_u64(&m->value, group->row_id);
     bytes_put_u64(&m->value, (uint64_t)group->rows);
+    for (uint32_t i = 0; i < groups->spanned.count; i++) {
+        bytes_put_u64(&m->value, (uint64_t)group->spans[i].low);
+        bytes_put_u64(&m->value, (uint64_t)group->spans[i].high);
+    }
     for (uint32_t i = 0; i < groups->width; i++) {
         if (groups->specs[i].kind != ACCUMULATE_NONE)
-            accumulator_encode(&groups->specs[i], &group->states[i], &m->value);
+            TRY(accumulator_encode(&groups->specs[i], &group->states[i], m->scratch, &m->value));
     }
     TRY(view_store_write(m, m->state, group->key, strbuf_str(&m->value)));
 done:
@@ -349,7 +305,11 @@ Status groups_finish(Maintenance *m)
     Groups *groups = m->groups;
     Batch results;
 
-    TRY(reread_stale(m));
+    for (uint32_t i = 0; i < groups->width; i++) {
+        if (groups->specs[i].summaries)
+            TRY(summaries_settle(groups->specs[i].summaries));
+    }
+    TRY(reread_groups(m));
     for (uint32_t first = 0; first < groups->all.count; first += BATCH_ROWS_MAX) {
         uint32_t count = MIN(groups->all.count - first, BATCH_ROWS_MAX);
         scope_reset(m->scratch);
@@ -358,8 +318,10 @@ Status groups_finish(Maintenance *m)
         TRY(make_results(m, m->scratch, count, &results));
         if (results.rows_count)
             TRY(write_results(m, &results));
-        for (uint32_t g = 0; g < count; g++)
+        for (uint32_t g = 0; g < count; g++) {
+            scope_reset(m->scratch);
             TRY(write_state(m, groups->writing[g]));
+        }
     }
 done:
     return st;

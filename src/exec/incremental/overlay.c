@@ -52,14 +52,14 @@ KeptOverlays *kept_overlays_new(Scope *scope)
     return all;
 }
 
-/* NULL unless the transaction has changed the view's tables. */
+/* NULL unless the transaction has changed the view's tables, and the log has all changes. */
 static KeptOverlay *find_kept(const Maintenance *m)
 {
     KeptOverlays *all = m->env.overlays;
     const Snapshot *snapshot = m->env.snapshot;
 
-    if (all == NULL || m->rebuilds || snapshot->no_fast_paths || !snapshot->own ||
-        !writeset_has_relation(snapshot->own, m->state))
+    if (all == NULL || m->rebuilds || m->has_new_leaves || m->lagging || snapshot->no_fast_paths ||
+        !snapshot->own || !writeset_has_relation(snapshot->own, m->state))
         return NULL;
     KeptOverlay *kept = all->first;
     while (kept && kept->view != m->view->object.oid)
@@ -188,8 +188,8 @@ static Status bring_up(Maintenance *m, const PlannedStatement *statement,
 
     /* A kept overlay would be lost by an attempt that gives up, and must serve any statement. */
     m->is_on_loop = m->env.rows_sent && !*m->env.rows_sent;
-    if (m->is_on_loop &&
-        (kept || m->rebuilds || has_own_writes(m) || m->env.snapshot->no_fast_paths))
+    if (m->is_on_loop && (kept || m->rebuilds || m->has_new_leaves || has_own_writes(m) ||
+                          m->env.snapshot->no_fast_paths))
         return STATUS_TO_POOL;
     if (kept == NULL && !m->env.snapshot->no_fast_paths)
         m->reader = wanted_groups_scan(statement, m->view);
@@ -230,24 +230,49 @@ done:
     return st;
 }
 
-Status incremental_overlays(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
-                            const ExecEnv *env, const SnapshotOverlay **out)
+typedef struct Reading {
+    Ctx *ctx;
+    Scope *scope;
+    const PlannedStatement *statement;
+    const ExecEnv *env;
+    Relations seen;
+    const SnapshotOverlay *overlays;
+} Reading;
+
+/* The incremental views among its sources come first. */
+static Status add_view(Reading *r, const Object *object)
 {
     Status st = OK;
     Maintenance m;
     bool is_behind;
 
+    if (!incremental_state_relation(object) ||
+        incremental_source_number(&r->seen, object->oid) != UINT32_MAX)
+        return OK;
+    array_push(r->scope, &r->seen, object);
+    const Table *view = (const Table *)object;
+    Relations sources = incremental_sources(r->env->catalog, r->scope, view);
+    for (uint32_t i = 0; i < sources.count; i++)
+        TRY(add_view(r, sources.data[i]));
+    TRY(maintenance_open(r->ctx, r->scope, r->env, view, r->overlays, &m, &is_behind));
+    if (is_behind)
+        TRY(bring_up(&m, r->statement, &r->overlays));
+done:
+    return st;
+}
+
+Status incremental_overlays(Ctx *ctx, Scope *scope, const PlannedStatement *statement,
+                            const ExecEnv *env, const SnapshotOverlay **out)
+{
+    Status st = OK;
+    Reading reading = {.ctx = ctx, .scope = scope, .statement = statement, .env = env};
+
     *out = NULL;
     if (!statement->reads_incremental || !statement->authorized || !env->catalog || !env->snapshot)
         return OK;
-    for (uint32_t i = 0; i < statement->tables_count; i++) {
-        const Object *object = catalog_by_oid(env->catalog, statement->tables[i]);
-        if (!incremental_state_relation(object))
-            continue;
-        TRY(maintenance_open(ctx, scope, env, (const Table *)object, &m, &is_behind));
-        if (is_behind)
-            TRY(bring_up(&m, statement, out));
-    }
+    for (uint32_t i = 0; i < statement->tables_count; i++)
+        TRY(add_view(&reading, catalog_by_oid(env->catalog, statement->tables[i])));
+    *out = reading.overlays;
 done:
     return st;
 }

@@ -1,13 +1,54 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes the rows and index entries of a view, into a reader's overlay or a fold's transaction. No
-// row locks are needed: a view has one fold at a time and no other writer.
+// row locks are needed: a view has one fold at a time and no other writer. A fold logs its
+// changes for the views that read this one.
 #include "catalog/row_stamp.h"
 #include "exec/incremental/incremental_int.h"
+#include "os/crypto.h"
 #include "txn/quota.h"
 #include "types/cast.h"
 
-#define KEYS_AT_ONCE 256
+#define KEYS_AT_ONCE        256
+#define PLAIN_KEY_BYTES_MAX 512
+
+Status view_store_shorten_key(Maintenance *m)
+{
+    Status st = OK;
+    uint8_t digest[DIGEST_BYTES_MAX];
+    size_t length;
+
+    if (m->key.len <= PLAIN_KEY_BYTES_MAX)
+        return OK;
+    TRY(crypto_digest(m->ctx, DIGEST_SHA256, strbuf_str(&m->key), digest, &length));
+    m->key.len = 1;
+    strbuf_append(&m->key, digest, length);
+done:
+    return st;
+}
+
+RowCodec *view_store_codec(Scope *scope, const Table *view)
+{
+    uint32_t *columns = scope_new_array(scope, uint32_t, view->columns_count + 1);
+
+    for (uint32_t i = 0; i < view->columns_count; i++)
+        columns[i] = i;
+    return row_codec_new(scope, &view->relation, columns, view->columns_count);
+}
+
+static Status tell_readers(Maintenance *m, Str old, Str row)
+{
+    Status st = OK;
+    ModifyKind kind;
+    Batch change;
+
+    if (m->readers == NULL)
+        return OK;
+    TRY(change_log_decode(m->ctx, m->scratch, m->codec, old, row, &kind, &change));
+    TRY(change_log_add(m->ctx, m->env.txn, m->readers, kind, &change));
+done:
+    return st;
+}
 
 Status view_store_write(Maintenance *m, RelationId relation, Str key, Str value)
 {
@@ -33,8 +74,13 @@ Status view_store_erase(Maintenance *m, RelationId relation, KeyRange range)
     do {
         TRY(ctx_check_cancel(m->ctx));
         TRY(table_raw_scan_next(m->ctx, scan, keys, values, KEYS_AT_ONCE, &count));
-        for (uint32_t i = 0; i < count; i++)
+        for (uint32_t i = 0; i < count; i++) {
             TRY(view_store_write(m, relation, keys[i], (Str){0}));
+            if (relation != m->view->relation_id)
+                continue;
+            scope_reset(m->scratch);
+            TRY(tell_readers(m, values[i].ptr ? values[i] : STR(""), (Str){0}));
+        }
     } while (count);
 done:
     scope_close(scope);
@@ -111,6 +157,7 @@ Status view_store_replace(Maintenance *m, uint64_t row_id, Str old, Str row)
     Batch before = {0}, after = {0};
 
     TRY(view_store_write(m, view->relation_id, key, row));
+    TRY(tell_readers(m, old, row));
     if (view->indexes_count && old.ptr)
         TRY(row_decode(m->ctx, m->scratch, m->codec, &old, 1, &before));
     if (view->indexes_count && row.ptr)

@@ -185,8 +185,13 @@ Status copies_renew(Copies *self, Oid database)
     const Catalog *catalog =
         catalog_open(session_node(self->session)->catalogs, tables.scope, database, NULL);
     catalog_each(catalog, OBJECT_TABLE, add_table, &tables);
-    for (uint32_t i = 0; i < tables.all.count; i++)
-        TRY(renew_table(self, &own, catalog, tables.all.data[i]));
+    /* The fold of a view logs the erased values for the views that read it. */
+    for (uint32_t level = 0; level <= INCREMENTAL_LEVELS_MAX + 1; level++) {
+        for (uint32_t i = 0; i < tables.all.count; i++) {
+            if (incremental_level(catalog, tables.scope, &tables.all.data[i]->object) == level)
+                TRY(renew_table(self, &own, catalog, tables.all.data[i]));
+        }
+    }
     for (uint32_t i = 0; i < tables.all.count; i++)
         TRY(clean_indexes(self, &own, catalog, tables.all.data[i]));
     st = own_session_query(&own, "ANALYZE");

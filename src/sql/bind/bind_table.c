@@ -10,7 +10,6 @@
 #include "catalog/postgres18/shapes.h"
 #include "catalog/property/stale.h"
 #include "catalog/row_stamp.h"
-#include "catalog/security/policy.h"
 #include "sql/bind/access.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/external/bind_external.h"
@@ -254,17 +253,30 @@ RangeItem *bind_scan_table(Binder *b, Level *level, const Table *table, Str alia
 static Status bind_incremental_sources(Binder *b, const Table *view)
 {
     Status st = OK;
+    Oid reader = b->env->role;
+    struct PartitionSurvey *survey = b->survey;
 
     if (b->policies && b->env->planner.reads_past) /* its changes are applied once a statement */
         FAIL(b->ctx, E_FEATURE_NOT_SUPPORTED,
              "cannot read the past under a policy that reads incremental view \"%s\"",
              view->object.name.ptr);
-    for (uint32_t i = 0; i < view->definition->sources_count; i++)
-        TRY(row_security_refuse(b->ctx, b->env->catalog, view->object.owner,
-                                catalog_by_oid(b->env->catalog, view->definition->sources[i].oid),
-                                "an incremental materialized view"));
+    TRY(incremental_refuse_policies(b->ctx, b->env->catalog, view));
+    if (!b->env->planner.reads_past) /* the owner invokes the views with security_invoker */
+        b->env->role = view->object.owner;
+    b->survey = NULL; /* what the statement asks of the view excludes no partition */
     TRY(bind_view_query(b, view->definition, &(BoundQuery){0}));
+    Relations read = incremental_sources(b->env->catalog, b->scope, view);
+    incremental_add_partitions(b->env->catalog, b->scope, &read);
+    b->views_depth++;
+    for (uint32_t i = 0; st == OK && i < read.count; i++) {
+        bind_use_table(b, read.data[i]->oid, TABLE_ACCESS_SHARE);
+        if (read.data[i]->kind == OBJECT_TABLE)
+            st = view_check_populated(b->ctx, (const Table *)read.data[i]);
+    }
+    b->views_depth--;
 done:
+    b->env->role = reader;
+    b->survey = survey;
     return st;
 }
 

@@ -49,7 +49,7 @@ class Step(collections.namedtuple("Step", "name text")):
 
 def schema(c, has_incremental_view):
     key = c.pick(["", " PRIMARY KEY", " PRIMARY KEY"])
-    is_partitioned = not has_incremental_view and c.chance(20)
+    is_partitioned = c.chance(20)
     yield (f"CREATE TABLE t (id int{key}, k int, a int, b varchar(10), spare int)"
            + " PARTITION BY RANGE (id)" * is_partitioned)
     if is_partitioned:

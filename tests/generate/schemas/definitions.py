@@ -355,7 +355,7 @@ class Definitions(Expressions):
                    for alias, relation in zip("xy", chosen, strict=False) for column in relation.columns]
         text = f"{chosen[0].name} x"
         if len(chosen) == 2:
-            text += f" JOIN {chosen[1].name} y ON x.id = {self.operand('int', chosen[1].columns, 'y.')}"
+            text += f" {self.pick(('', '', 'LEFT ', 'RIGHT '))}JOIN {chosen[1].name} y ON x.id = {self.operand('int', chosen[1].columns, 'y.')}"
         return text + self.maybe(40, f" WHERE {self.condition(columns, lenient=self.chance(50))}"), columns
 
     def query(self, sources):
@@ -374,8 +374,8 @@ class Definitions(Expressions):
 
     def aggregate(self, columns):
         column = self.one_of(columns)
-        names = {"integer": ("sum", "avg", "min", "max"), "text": ("min", "max"), "date": ("min", "max")}
-        call = f"{self.pick(('count', *names.get(self.family(column.type), ())))}({column.name})"
+        names = {"integer": ("sum", "avg", "min", "max", "stddev", "bit_or"), "text": ("min", "max"), "date": ("min", "max")}
+        call = f"{self.pick(('count', *names.get(self.family(column.type), ())))}({self.maybe(20, 'DISTINCT ')}{column.name})"
         return self.pick((call, call, "count(*)")) + self.maybe(20, f" FILTER (WHERE {self.condition(columns)})")
 
     def view(self):
@@ -398,7 +398,7 @@ class Definitions(Expressions):
         return [Step(f"CREATE MATERIALIZED VIEW {self.name('m')} AS {query}{self.maybe(20, ' WITH NO DATA')}")]
 
     def incremental_view(self):
-        name, query = self.name("iv"), self.query(self.catalog.of_kind("r"))
+        name, query = self.name("iv"), self.query(self.catalog.of_kind("rp"))
         if "pure" in query:
             raise NothingToPick
         return [Step(f"CREATE MATERIALIZED VIEW {name} WITH (incremental = on) AS {query}",

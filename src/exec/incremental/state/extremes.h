@@ -2,8 +2,8 @@
 //
 // The lowest few keys of a multiset, with their counts: exactly those below a bound that only
 // falls. A minimum is therefore known until all of them have been removed. One thread.
-#ifndef DBASPOT_EXEC_INCREMENTAL_EXTREMES_H
-#define DBASPOT_EXEC_INCREMENTAL_EXTREMES_H
+#ifndef DBASPOT_EXEC_INCREMENTAL_STATE_EXTREMES_H
+#define DBASPOT_EXEC_INCREMENTAL_STATE_EXTREMES_H
 
 #include "base/bytes.h"
 

@@ -2,7 +2,7 @@
 //
 // A sorted array; when it is full its last entry becomes the bound. Buffers of entries that leave
 // are reused, so monotonic input needs no more memory than any other. See extremes.h.
-#include "exec/incremental/extremes.h"
+#include "exec/incremental/state/extremes.h"
 
 #include "base/array.h"
 
@@ -27,8 +27,11 @@ Status extremes_add(Ctx *ctx, Scope *scope, Extremes **self, Str key, uint32_t v
     Extremes *set = *self = *self ? *self : scope_new(scope, Extremes);
     uint32_t at = 0;
     int order = 1;
+    int to_bound = set->bound.key.len ? str_compare(key, set->bound.key) : -1;
 
-    if (set->bound.key.len && str_compare(key, set->bound.key) >= 0)
+    if (to_bound == 0)
+        set->bound.count += sign;
+    if (to_bound >= 0)
         return OK;
     for (uint32_t end = set->kept.count; at < end && order != 0;) {
         uint32_t middle = (at + end) / 2;
@@ -76,13 +79,28 @@ bool extremes_first(const Extremes *self, Str *value)
     return true;
 }
 
+/* A bound that no row has any more may be an erased value. The key right after the last kept one
+   bounds the same entries. */
+static void encode_bound(const Extremes *self, StrBuf *out)
+{
+    bool is_gone = self->bound.key.len && self->bound.count <= 0;
+    Str key = is_gone ? array_last(&self->kept).key : self->bound.key;
+
+    bytes_put_u64(out, is_gone ? 0 : (uint64_t)self->bound.count);
+    bytes_put_u32(out, (uint32_t)key.len + is_gone);
+    if (key.len)
+        strbuf_append_str(out, key);
+    if (is_gone)
+        bytes_put_u8(out, 0);
+}
+
 void extremes_encode(const Extremes *self, StrBuf *out)
 {
     uint32_t count = self ? self->kept.count : 0;
 
     bytes_put_u8(out, (uint8_t)count);
     if (count)
-        bytes_put_str(out, self->bound.key.len ? self->bound.key : STR(""));
+        encode_bound(self, out);
     for (uint32_t i = 0; i < count; i++) {
         bytes_put_str(out, self->kept.data[i].key);
         bytes_put_u32(out, self->kept.data[i].value_bytes);
@@ -97,7 +115,8 @@ Extremes *extremes_decode(Scope *scope, ByteReader *in)
     if (count == 0)
         return NULL;
     Extremes *self = scope_new(scope, Extremes);
-    self->bound.key = bytes_take_str(in);
+    self->bound.count = (int64_t)bytes_take_u64(in);
+    self->bound.key = bytes_take(in, bytes_take_u32(in));
     in->bad |= count >= KEPT_MAX;
     for (uint32_t i = 0; i < count && !in->bad; i++) {
         Extreme entry = {.key = bytes_take_str(in)};
