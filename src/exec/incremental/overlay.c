@@ -4,6 +4,7 @@
 // tables keeps the overlay, with the states. While it sees the same commits, its next read applies
 // only the entries that it has logged since.
 #include "exec/incremental/incremental_int.h"
+#include "sql/plan/partition.h"
 
 /* Held by the statements that read it, and by the transaction. */
 typedef struct Overlay {
@@ -188,8 +189,9 @@ static Status bring_up(Maintenance *m, const PlannedStatement *statement,
 
     /* A kept overlay would be lost by an attempt that gives up, and must serve any statement. */
     m->is_on_loop = m->env.rows_sent && !*m->env.rows_sent;
-    if (m->is_on_loop && (kept || m->rebuilds || m->has_new_leaves || has_own_writes(m) ||
-                          m->env.snapshot->no_fast_paths))
+    if (m->is_on_loop &&
+        (kept || m->rebuilds || m->has_new_leaves || m->leaves.count >= MANY_PARTITIONS ||
+         has_own_writes(m) || m->env.snapshot->no_fast_paths))
         return STATUS_TO_POOL;
     if (kept == NULL && !m->env.snapshot->no_fast_paths)
         m->reader = wanted_groups_scan(statement, m->view);

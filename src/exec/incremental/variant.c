@@ -15,10 +15,10 @@ typedef struct Variant {
 
 // --- copying ------------------------------------------------------------------------------------
 
-static void append_all(Scope *scope, ExprList *to, const ExprList *from)
+static void append_copies(Scope *scope, ExprList *to, const ExprList *from)
 {
     for (uint32_t i = 0; i < from->count; i++)
-        array_push(scope, to, from->data[i]);
+        array_push(scope, to, expr_copy(scope, from->data[i]));
 }
 
 static void own_list(Scope *scope, ExprList *list)
@@ -26,7 +26,7 @@ static void own_list(Scope *scope, ExprList *list)
     ExprList shared = *list;
 
     *list = (ExprList){0};
-    append_all(scope, list, &shared);
+    append_copies(scope, list, &shared);
 }
 
 static void add_columns(Scope *scope, Plan *plan, const PlanColumn *more, uint32_t count)
@@ -59,7 +59,7 @@ static Plan *copy_node(Scope *scope, const Plan *node)
     case PLAN_VALUES:
         copy->values.rows = scope_new_array(scope, ExprList, node->values.rows_count + 1);
         for (uint32_t i = 0; i < node->values.rows_count; i++)
-            append_all(scope, &copy->values.rows[i], &node->values.rows[i]);
+            append_copies(scope, &copy->values.rows[i], &node->values.rows[i]);
         break;
     default: break;
     }
@@ -116,7 +116,7 @@ static Plan *build_padding(Variant *v, const Plan *node, const Term *term)
 
     join->children[1] = build(v, node->children[side->kept], term->sides[side->kept]);
     join->join.type = JOIN_INNER;
-    append_all(v->scope, &join->join.conditions, &side->own);
+    append_copies(v->scope, &join->join.conditions, &side->own);
     for (uint32_t i = 0; i < side->equalities.count; i++) {
         Expr *equality = expr_copy(v->scope, side->equalities.data[i]);
         bool is_right = side->equalities.data[i]->args[1] == side->keys.data[i];
@@ -226,7 +226,7 @@ static Status run_copy(Maintenance *m, Scope *scope, const Plan *plan, const Ter
     *v = (Variant){.scope = scope, .statement = m->shape.statement};
     Plan *input = build(v, plan, term);
     own_list(scope, &outputs);
-    append_all(scope, &outputs, &v->tags);
+    append_copies(scope, &outputs, &v->tags);
     Plan *top = plan_new(scope, PLAN_PROJECT, outputs.count);
     for (uint32_t i = 0; i < outputs.count; i++)
         top->columns[i] = (PlanColumn){statement->columns_next++, outputs.data[i]->type, "output"};
