@@ -64,6 +64,20 @@ def test_rejected_rows_are_duckdbs(server):
             equal(c.value("SELECT count(DISTINCT scan_id) FROM dbaspot.reject_errors"), "1")
 
 
+def test_a_file_of_only_blank_lines(server):
+    """They are read as they would be beside other rows."""
+    path = write(server, "blank.csv", "\n\n")
+    source = f"SELECT * FROM read_csv('{path}', auto_detect => false, {{}} => true) AS t (a int, b int, c int)"
+    with Client(server) as c:
+        equal(c.rows(source.format("store_rejects")), [])
+        equal(c.rows(REJECTS), [["1", "b", "MISSING COLUMNS", ""], ["2", "b", "MISSING COLUMNS", ""]])
+        equal(c.rows(source.format("null_padding")), [[None] * 3] * 2)
+        write(server, "tabs/a.csv", "1\t2\t3\n")
+        path = write(server, "tabs/b.csv", "\t\t\n")
+        equal(c.rows(f"SELECT * FROM read_csv('{path.parent}/*.csv', delimiter => e'\\t', ignore_errors => true) AS t (a int, b int, c int) "
+                     "ORDER BY a"), [["1", "2", "3"], [None] * 3])
+
+
 def test_broken_lines(server):
     path = write(server, "broken.csv", b'id,s\n1,"a"b\n2,K\xf6ln\n3,"open\n4,"two\nlines"\n5,\0\n6,x\n7,"open')
     with Client(server) as c:

@@ -159,6 +159,8 @@ static Status find_width(Ctx *ctx, const ForeignSource *source, CsvFile *f, bool
     } else if (layout->skips_errors || layout->pads) {
         if (!f->input->at_end || str_trim(f->input->rest).len)
             width = source->is_declared && known ? known : layout->width;
+        else if (f->input->rest.len && (source->is_declared || !f->format->detect))
+            width = known; /* blank lines can be rows, and is_row() decides */
     } else if (found) {
         TRY(next_record(ctx, f, &f->has_record));
         width = f->has_record ? f->record.count : 0;
