@@ -47,7 +47,7 @@ done:
     return st;
 }
 
-/* A bound as the primary key's values, "(7,Ada)"; NULL if there is none, or no such key. */
+/* A bound as the values of the table's key, "(7,Ada)"; NULL if there is none, or no such key. */
 static void write_bound(RowWriter *w, const Table *table, Str key)
 {
     static const TypeIoContext io;
