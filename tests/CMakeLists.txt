@@ -176,7 +176,7 @@ endif()
 
 # Sharded tables: the protocol models, the SQL suite, crashes at each commit step, moves and backups.
 if(TARGET dbaspot)
-  foreach(test backup balance batching commit_costs constraints copies crash damage delegation diffs early exchange files health inverted leases load loops order partitions placed prepared promises repair same_sql snapshots standby suite tables triggers visit)
+  foreach(test backup balance batching commit_costs constraints copies crash damage delegation diffs early exchange files finalize health inverted leases load loops order partitions placed prepared promises repair same_sql snapshots standby suite tables triggers visit)
     add_test(NAME "shard/${test}" COMMAND tests/shard/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("shard/${test}" PROPERTIES LABELS isolation TIMEOUT 600)

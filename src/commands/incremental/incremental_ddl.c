@@ -13,6 +13,7 @@
 #include "commands/materialized.h"
 #include "commands/table/alter_int.h"
 #include "exec/incremental/incremental.h"
+#include "storage/format.h"
 #include "txn/spot/append.h"
 
 static bool is_sharded(const Table *table)
@@ -20,10 +21,30 @@ static bool is_sharded(const Table *table)
     return relation_is_sharded(table->relation_id) || table_layout(table->options).is_sharded;
 }
 
+/* The resolved query names types by their oids, so it binds without these sources. */
+static const View *without_type_sources(Ddl *d, const View *definition)
+{
+    View *copy = scope_new(d->scope, View);
+    ViewSource *sources = scope_new_array(d->scope, ViewSource, definition->sources_count + 1);
+
+    *copy = *definition;
+    copy->sources = sources;
+    copy->sources_count = 0;
+    for (uint32_t i = 0; i < definition->sources_count; i++) {
+        if (catalog_by_oid(d->catalog, definition->sources[i].oid)->kind != OBJECT_TYPE)
+            sources[copy->sources_count++] = definition->sources[i];
+    }
+    return copy;
+}
+
 void incremental_ddl_prepare(Ddl *d, Table *view)
 {
-    if (view->definition && table_layout(view->options).is_incremental)
-        incremental_set_state_relation(d->scope, &view->object, ddl_new_relation(d));
+    if (!view->definition || !table_layout(view->options).is_incremental)
+        return;
+    /* A node of release 0.2.0 takes every source for a table. */
+    if (!storage_has_current_format(catalog_storage(d->catalog)))
+        view->definition = without_type_sources(d, view->definition);
+    incremental_set_state_relation(d->scope, &view->object, ddl_new_relation(d));
 }
 
 typedef struct TableSearch {

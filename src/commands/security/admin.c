@@ -11,6 +11,7 @@
 #include "commands/model/model_ddl.h"
 #include "commands/security/admin_call.h"
 #include "commands/table/sharding.h"
+#include "storage/format.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -173,6 +174,19 @@ done:
     return st;
 }
 
+/* A node of release 0.2.0 would ignore such a limit, and could not restore its own dump of it. */
+static Status check_finalized(Ddl *d, bool is_tenant, TenantLimit limit)
+{
+    if (storage_has_current_format(catalog_storage(d->catalog)) ||
+        (is_tenant && limit != TENANT_STATEMENTS && limit != TENANT_TEMP_FILES))
+        return OK;
+    error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "limit \"%s\" of a %s cannot be set during an upgrade", limits[limit].name,
+                is_tenant ? "tenant" : "resource group");
+    error_hint(d->ctx, "Finalize the upgrade.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
 /* Of a tenant, or else of a role that thereby is a resource group. */
 static Status set_limit(Ddl *d, const Role *role, const Str *args)
 {
@@ -193,6 +207,8 @@ static Status set_limit(Ddl *d, const Role *role, const Str *args)
     if (args[2].ptr)
         TRY(limits[limit].kind == LIMIT_REGIONS ? parse_regions(d, args[2], &value)
                                                 : parse_number(d, limit, args[2], &value));
+    if (value)
+        TRY(check_finalized(d, is_tenant, limit));
     TRY(put_property(d, role, PROPERTY_LIMIT, (Property){limits[limit].name, value}));
     if (limit == TENANT_REGIONS && value) {
         TRY(ddl_check_tenant_residency(d, oid));

@@ -2,13 +2,17 @@
 //
 // Decides from the bound, unoptimised plan whether a view's query and indexes can be maintained.
 // Called by DDL; maintenance itself relies on these checks.
+#include "catalog/partition/partition.h"
 #include "exec/incremental/incremental_int.h"
+#include "exec/incremental/state/accumulator.h"
+#include "storage/format.h"
 
 typedef struct Check {
     Scope *scope;
     const ViewQuery *query;
     uint32_t joins_count;
     const char *refused;
+    bool needs_finalizing; /* release 0.2.0 could not maintain the view */
 } Check;
 
 Status incremental_refuse(Ctx *ctx, const char *what)
@@ -47,6 +51,18 @@ static const char *refused_aggregate(Scope *scope, const Expr *agg)
     return NULL;
 }
 
+static bool is_aggregate_of_0_2(const Expr *agg)
+{
+    switch (agg->agg.info->known) {
+    case AGG_COUNT:
+    case AGG_MIN:
+    case AGG_MAX: return !agg->agg.distinct;
+    case AGG_SUM:
+    case AGG_AVG: return !agg->agg.distinct && accumulator_can_subtract(agg->args[0]->type);
+    default: return false;
+    }
+}
+
 static bool check_node(void *arg, Expr *expr)
 {
     Check *check = arg;
@@ -60,6 +76,7 @@ static bool check_node(void *arg, Expr *expr)
         check->refused = "row values";
     else if (expr->kind == EXPR_AGG)
         check->refused = refused_aggregate(check->scope, expr);
+    check->needs_finalizing |= expr->kind == EXPR_AGG && !is_aggregate_of_0_2(expr);
     return check->refused == NULL;
 }
 
@@ -109,6 +126,8 @@ static void check_plan(Check *check, Plan *plan)
         return;
     check->refused = refused_operator(check->query, plan);
     check->joins_count += plan->kind == PLAN_JOIN;
+    check->needs_finalizing |= plan->kind == PLAN_VALUES || plan->kind == PLAN_LIMIT ||
+                               (plan->kind == PLAN_JOIN && plan->join.type != JOIN_INNER);
     plan_each_expr(plan, check_expr, check);
     check_plan(check, plan->children[0]);
     check_plan(check, plan->children[1]);
@@ -164,22 +183,49 @@ done:
     return st;
 }
 
+/* A node of release 0.2.0 maintains every view without checking it, so any other shape would give
+   wrong rows there. */
+static Status check_finalized(Ctx *ctx, const Catalog *catalog, const Check *check,
+                              const Relations *sources)
+{
+    bool is_new = check->needs_finalizing || sources->count > INCREMENTAL_SCANS_MAX;
+
+    if (storage_has_current_format(catalog_storage(catalog)))
+        return OK;
+    for (uint32_t i = 0; i < sources->count; i++) {
+        const Object *source = sources->data[i];
+
+        is_new |= source->kind != OBJECT_TABLE || ((const Table *)source)->definition ||
+                  catalog_partition_key(catalog, check->scope, source->oid);
+    }
+    if (!is_new)
+        return OK;
+    error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "this incremental materialized view cannot be created during an upgrade");
+    error_hint(ctx,
+               "Finalize the upgrade. Until then the query may use unpartitioned tables, inner "
+               "joins, and count, sum, avg, min and max without DISTINCT.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
 Status incremental_check(Ctx *ctx, Scope *scope, const ExecEnv *env, const Table *view,
                          const Index *index)
 {
     Status st = OK;
     ViewQuery query;
     Check check = {.scope = scope, .query = &query};
+    Relations sources = incremental_sources(env->catalog, scope, view);
 
     TRY(view_query_bind(ctx, scope, env, view, &query));
     check_plan(&check, query.statement.plan);
     if (check.joins_count >= INCREMENTAL_SCANS_MAX)
         check.refused = scope_printf(scope, "more than %d tables", INCREMENTAL_SCANS_MAX);
-    if (incremental_sources(env->catalog, scope, view).count > INCREMENTAL_SOURCES_MAX)
+    if (sources.count > INCREMENTAL_SOURCES_MAX)
         check.refused =
             scope_printf(scope, "more than %d tables and views", INCREMENTAL_SOURCES_MAX);
     if (check.refused)
         return incremental_refuse(ctx, check.refused);
+    TRY(check_finalized(ctx, env->catalog, &check, &sources));
     if (index)
         TRY(check_index(ctx, &query, index));
 done:

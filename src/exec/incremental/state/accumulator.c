@@ -15,8 +15,7 @@
 
 #include <math.h>
 
-/* Whether a sum of the type is kept exactly, so that a value can be removed from it again. */
-static bool can_subtract(SqlType type)
+bool accumulator_can_subtract(SqlType type)
 {
     return type_info(type.oid)->category == 'N' || type.oid == OID_INTERVAL;
 }
@@ -26,8 +25,12 @@ static AccumulatorKind kind_of(const Expr *agg, VarianceKind *variance)
     switch (agg->agg.info->known) {
     case AGG_COUNT: return ACCUMULATE_COUNT;
     case AGG_COUNT_IF: return ACCUMULATE_SUM;
-    case AGG_SUM: return can_subtract(agg->args[0]->type) ? ACCUMULATE_SUM : ACCUMULATE_RECOMPUTED;
-    case AGG_AVG: return can_subtract(agg->args[0]->type) ? ACCUMULATE_AVG : ACCUMULATE_RECOMPUTED;
+    case AGG_SUM:
+        return accumulator_can_subtract(agg->args[0]->type) ? ACCUMULATE_SUM
+                                                            : ACCUMULATE_RECOMPUTED;
+    case AGG_AVG:
+        return accumulator_can_subtract(agg->args[0]->type) ? ACCUMULATE_AVG
+                                                            : ACCUMULATE_RECOMPUTED;
     case AGG_MIN:
     case AGG_BOOL_AND: return ACCUMULATE_MIN;
     case AGG_MAX:

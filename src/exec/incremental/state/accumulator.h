@@ -54,6 +54,8 @@ typedef struct Accumulator {
     };
 } Accumulator;
 
+/* Whether a sum of the type is kept exactly, so that a value can be removed from it again. */
+bool accumulator_can_subtract(SqlType type);
 /* Sets what follows from spec->agg, but for the columns and the summaries. */
 void accumulator_choose(AccumulatorSpec *spec);
 /* What is accumulated, before FILTER: the aggregate skips the rows where it is NULL. */
