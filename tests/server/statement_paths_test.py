@@ -241,6 +241,25 @@ def test_readers_race_with_refreshes(server):
         refreshes.result()
 
 
+def test_readers_never_find_a_new_table_without_its_rows(server):
+    """A commit shows in the catalog before a new snapshot has it. The lock on the table covers that moment."""
+    changes = ("CREATE OR REPLACE TABLE renewed AS SELECT 1 AS id",
+               "BEGIN; DROP TABLE renewed; CREATE TABLE renewed (id int); INSERT INTO renewed VALUES (1); COMMIT")
+
+    def read(text):
+        with Client(server) as reader:
+            while not writes.done():
+                same(text, reader.value(text), "1")
+
+    with Client(server) as writer, concurrent.futures.ThreadPoolExecutor(3) as threads:
+        writer.rows(f"BEGIN; {changes[0]}")
+        same("its lock", writer.value("SELECT count(*) FROM pg_locks WHERE relation = 'renewed'::regclass AND mode = 'AccessExclusiveLock'"), "1")
+        writer.rows("COMMIT")
+        writes = threads.submit(lambda: [(writer.rows(change), writer.rows("SELECT pg_sleep(0.001)")) for change in changes * 100])
+        list(threads.map(read, ("SELECT count(*) FROM renewed", "BEGIN; SELECT count(*) FROM renewed; COMMIT")))
+        writes.result()
+
+
 def test_own_rewrite_keeps_the_snapshot(server):
     with Client(server) as old, Client(server) as other:
         for change in ("ALTER TABLE t ADD PRIMARY KEY (id)", "CREATE INDEX ON t (v)"):

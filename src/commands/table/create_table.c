@@ -14,6 +14,7 @@
 #include "commands/table/declared_order.h"
 #include "commands/table/foreign_key.h"
 #include "commands/table/index_order.h"
+#include "commands/table/new_table.h"
 #include "commands/table/replace_table.h"
 #include "commands/table/sharding.h"
 #include "commands/table/temporary.h"
@@ -605,7 +606,7 @@ static Status put_table(CreateTable *t)
 
     ddl_settle_not_nulls(d, &t->draft);
     TRY(ddl_draft_seal(d, &t->draft, true));
-    TRY(catalog_put(d->ctx, d->catalog, &table->object));
+    TRY(ddl_put_new_table(d, table));
     TRY(sharding_cache_serials(d, table));
     for (uint32_t i = 0; i < t->specs.count; i++) {
         const IndexSpec *spec = &t->specs.data[i];

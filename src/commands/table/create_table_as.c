@@ -5,6 +5,7 @@
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
 #include "commands/property/properties.h"
+#include "commands/table/new_table.h"
 #include "commands/table/replace_table.h"
 #include "commands/table/temporary.h"
 
@@ -97,7 +98,7 @@ Status ddl_create_table_as(Ddl *d, const AstCreateTableAs *ast)
     TRY(ddl_options_text(d, &ast->options, &draft, &draft.table.options));
     incremental_ddl_prepare(d, &draft.table);
     TRY(ddl_draft_seal(d, &draft, true));
-    TRY(catalog_put(d->ctx, d->catalog, &draft.table.object));
+    TRY(ddl_put_new_table(d, &draft.table));
     if (incremental_state_relation(&draft.table.object))
         TRY(incremental_ddl_populate(d, draft.table.object.oid));
     else if (!ast->with_no_data)

@@ -17,6 +17,7 @@
 #include "commands/table/declared_order.h"
 #include "commands/table/index_method.h"
 #include "commands/table/index_order.h"
+#include "commands/table/new_table.h"
 #include "commands/table/sharding.h"
 #include "sql/ident.h"
 #include "sql/optimise/index_edition.h"
@@ -34,6 +35,23 @@ void ddl_draft_new(Ddl *d, Oid schema, Str name, TableDraft *out)
     *out = (TableDraft){.table.object = ddl_new_object(d, OBJECT_TABLE, schema, name),
                         .table.rows_estimate = -1};
     ddl_draft_new_relation(d, out);
+}
+
+/* Others find the table a moment before their snapshots can have its rows, and must wait for those.
+ */
+Status ddl_put_new_table(Ddl *d, const Table *table)
+{
+    Status st = OK;
+    TxnVerdict verdict = TXN_GRANTED;
+
+    TRY(catalog_put(d->ctx, d->catalog, &table->object));
+    if (!catalog_is_temp(d->catalog, &table->object))
+        TRY(txn_lock_table(d->ctx, d->txn, table->object.oid, TABLE_ACCESS_EXCLUSIVE, false,
+                           &verdict));
+    if (verdict != TXN_GRANTED)
+        st = verdict == TXN_WAIT ? STATUS_LOCK_WAIT : STATUS_RETRY;
+done:
+    return st;
 }
 
 void ddl_draft_from(Ddl *d, const Table *table, TableDraft *out)
