@@ -91,6 +91,8 @@ static PlannerSettings planner_settings(const Session *session)
     return (PlannerSettings){
         .join_collapse_limit = (uint32_t)settings_int(settings, SETTING_JOIN_COLLAPSE_LIMIT),
         .fragment_rows = (int32_t)settings_int(settings, SETTING_FRAGMENT_ROWS),
+        .operator_kib = (uint32_t)MIN(
+            (session->tenancy.memory_bytes / TENANT_OPERATORS + 1023) / 1024, (size_t)UINT32_MAX),
         .fast_paths = (FastPaths)settings_int(settings, SETTING_FAST_PATHS),
         .refuses_policies = !settings_bool(settings, SETTING_ROW_SECURITY),
         .reads_past = session->plans_past,
@@ -115,20 +117,20 @@ void session_check_names(Session *session)
     session->plans_past = settings_string(session->settings, SETTING_READ_TIMESTAMP).len ||
                           (session->txn && txn_past(session->txn));
     PlannerSettings settings = planner_settings(session);
-    uint32_t words[4 + SEARCH_PATH_MAX] = {
+    uint32_t words[5 + SEARCH_PATH_MAX] = {
         session->role, settings.join_collapse_limit,
         settings.as_written | settings.refuses_policies << 1 | settings.verifies << 2 |
             settings.reads_past << 3 | session->info.is_postgres_18 << 4 |
             settings.fast_paths << 5 | settings.underestimates << 7,
-        (uint32_t)settings.fragment_rows};
+        (uint32_t)settings.fragment_rows, settings.operator_kib};
     StrMap *epochs = session->nested.epochs;
 
     session_refresh_role_names(session);
     resolve_search_path(session);
     check_prepared_cypher(session);
-    memcpy(words + 4, session->search_path, session->search_path_count * sizeof(Oid));
+    memcpy(words + 5, session->search_path, session->search_path_count * sizeof(Oid));
     /* Numbered, not counted up: plans stay valid across a call that switches the role and back. */
-    Str key = {(const char *)words, (4 + session->search_path_count) * sizeof *words};
+    Str key = {(const char *)words, (5 + session->search_path_count) * sizeof *words};
     uint64_t *epoch = strmap_get(epochs, key);
     if (epoch == NULL) {
         epoch = scope_new(session->scope, uint64_t);

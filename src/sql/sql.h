@@ -20,6 +20,7 @@ typedef struct PlannerSettings {
     bool reads_past;              /* dbaspot.read_timestamp is in force */
     bool underestimates;          /* dbaspot.underestimate_filters */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */
+    uint32_t operator_kib;        /* its share of a tenant's or group's memory; 0: no limit */
 } PlannerSettings;
 
 typedef struct BindEnv {

@@ -168,6 +168,18 @@ def test_the_group_shares_its_memory(program):
         equal(admin.value("SELECT memory_used FROM dbaspot.resource_groups"), "0")
 
 
+def test_a_lateral_join_is_not_rewritten_to_need_more_memory_than_the_group_has(program):
+    sql = "SELECT max(s) FROM probe, LATERAL (SELECT s FROM price WHERE price.at <= probe.at ORDER BY price.at DESC LIMIT 1) p"
+    with group(program) as (_, admin, connect):
+        admin.rows("""CREATE TABLE price AS SELECT i AS at, repeat('x', 2000) || i AS s FROM generate_series(1, 5000) i;
+                      CREATE TABLE probe AS SELECT i AS at FROM generate_series(1, 120) i; GRANT SELECT ON price, probe TO ann; ANALYZE""")
+        ann = connect("ann")
+        for memory, is_rewritten in (None, True), ("8MB", False):
+            limit(admin, "memory", memory)
+            expect(("Asof Join" in str(ann.rows(f"EXPLAIN {sql}"))) == is_rewritten, f"the plan with a limit of {memory}")
+            expect(ann.value(sql) == "x" * 2000 + "99", f"the result with a limit of {memory}")
+
+
 def test_cpu_time_is_charged_to_the_group(program):
     with group(program, cpu_share="1") as (_, admin, connect), ThreadPoolExecutor(2) as pool:
         admin.rows(TABLE.format(""))

@@ -5,12 +5,16 @@
 // all rows of that table, so nothing in it may fail or have effects. See lateral_asof.h.
 #include "sql/optimise/unnest/lateral_asof.h"
 
+#include "catalog/row_stamp.h"
+#include "catalog/statistics.h"
 #include "sql/plan/asof.h"
 
 /* For fewer left rows, searching the table for each costs about as much as sorting it. */
 #define LEFT_ROWS_MIN   100
 /* The as-of join cannot spill, while the LATERAL join needs no memory. */
 #define RIGHT_BYTES_MAX (64 << 20)
+/* What the join keeps for each right row beside its values. */
+#define ROW_EXTRA_BYTES 16
 
 /* The right side, with all expressions over the columns of its scan. */
 typedef struct Nearest {
@@ -32,6 +36,23 @@ static Plan *below_projections(Optimiser *o, Plan *plan, Nearest *n)
         list_substitute(o, &n->order, values);
     }
     return plan;
+}
+
+/* The files are compressed, so the widths of the values count too. */
+static bool fits_in_memory(Optimiser *o, const Plan *scan)
+{
+    const Table *table = scan->scan.table;
+    const TableSize *size = table_size(o, table);
+    double share = o->env->planner.operator_kib * 1024.0, width = ROW_EXTRA_BYTES;
+
+    for (uint32_t i = 0; i + scan->scan.with_key < scan->columns_count; i++) {
+        uint32_t id = table_stored_column(table, scan->scan.column_at[i])->id;
+        const ColumnStatistics *column = statistics_column(table->statistics, id);
+
+        width += column ? column->width : 0;
+    }
+    double bytes = MAX(size->bytes, size->rows * width);
+    return bytes <= RIGHT_BYTES_MAX && (share == 0 || bytes <= share);
 }
 
 static bool is_limit_one(const Plan *plan)
@@ -156,7 +177,7 @@ Status lateral_as_asof_join(Optimiser *o, Plan *plan)
 
     if (!is_candidate(o, plan) || !match_right_side(o, plan->children[1], &n) ||
         !are_harmless(&n.outputs) || !are_harmless(&n.conditions) || may_use_index(o, &n) ||
-        table_size(o, n.scan->scan.table)->bytes > RIGHT_BYTES_MAX)
+        !fits_in_memory(o, n.scan))
         return OK;
     Plan *join = plan_new(o->scope, PLAN_JOIN, 0);
 
