@@ -179,6 +179,20 @@ def test_an_index_probe_reads_a_row_file(program):
         client.rows("REINDEX (VERIFY) INDEX coded_code_idx; REINDEX (VERIFY) INDEX coded_owner_idx")
 
 
+def test_probes_bring_an_index_back_into_a_cache_that_has_room(program):
+    with tempfile.TemporaryDirectory() as directory:
+        with Server(program, "--cache-limit", "200kB", "--row-group-rows", "32000", directory=directory) as server, Client(server) as client:
+            client.rows(f"""CREATE TABLE coded (id int PRIMARY KEY, code int UNIQUE);
+                            INSERT INTO coded SELECT i, i * 7919 % {ROWS} FROM generate_series(0, {ROWS - 1}) i""")
+            client.rows("VACUUM")
+            client.rows("SET dbaspot.spot = off")
+            wait_for(lambda: growth(client, lambda: probe_unique(client), "page_reads", "cache_loads") == [0, 0], "the row files")
+        with Server(program, "--autovacuum", "off", directory=directory) as server, Client(server) as client:
+            client.rows("SET dbaspot.spot = off")
+            reads = [growth(client, lambda: probe_unique(client), "row_file_reads")[0] for _ in range(3)]
+            expect(reads[-1] < reads[0] and reads[-1] <= 1000, f"{reads} reads of row files: more than the table's own")
+
+
 def test_probes_that_keep_seeking_in_the_row_store_move_an_index(program):
     """The new entries are too few for a move by themselves, and a restart forgets how many they are."""
     owners, added = ROWS // 8, 2000

@@ -83,6 +83,7 @@ static Status get_from_file(Ctx *ctx, Scope *scope, RosFile *file, Str key, Str 
         *found = stored.is_exact;
         *row = stored.bytes;
         if (*found && schema_is_of_entries(&file->schema)) {
+            TRY(table_note_index_probe(ctx, file, group, key));
             key = str_copy(scope, key); /* the value may be a part of it */
             TRY(entries_decode(ctx, file, &(EntryBatch){&key, row, 1}));
         }

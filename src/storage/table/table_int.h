@@ -52,6 +52,10 @@ void table_raw_scan_bypass_cache(RawScan *scan);
 bool table_prefers_row_file(const RosFile *file, uint32_t group, const RowCodec *codec,
                             uint32_t count);
 
+/* The row file of an index has served a probe. Enough of them load the row group into the cache, if
+   that admits it. */
+Status table_note_index_probe(Ctx *ctx, RosFile *file, uint32_t group, Str key);
+
 /* As table_get, without tier 5: *file is where the key's row may be if none was found, or NULL.
    A reader with a codec gets stubs as they are stored (overflow_attach). */
 Status table_get_above(Ctx *ctx, Scope *scope, SpotRead *read, const KeyPlace *at, Str *row,

@@ -2,6 +2,7 @@
 //
 // Rows as bytes: raw scans, and rows of tier 5 put together again as the rows they were, for those
 // who ask by key. One thread a scan.
+#include "base/hash.h"
 #include "base/scratch.h"
 #include "storage/overflow/overflow.h"
 #include "storage/ros/entries.h"
@@ -9,6 +10,11 @@
 #include "storage/sharded/remote_table.h"
 #include "storage/table/table_run.h"
 #include "storage/table/table_walk.h"
+
+/* One in so many probes of an index's row file tells the cache. The others spare its lock. */
+#define PROBES_PER_USE   16u
+/* So many probes weigh as much as one scan of the chunk. */
+#define PROBES_PER_CHUNK 512u
 
 /* --- rows of a file ------------------------------------------------------------------------- */
 
@@ -29,6 +35,25 @@ bool table_prefers_row_file(const RosFile *file, uint32_t group, const RowCodec 
             return true;
     }
     return false;
+}
+
+/* The key chooses the sample, so a statement that leaves the event loop to load a chunk does so. */
+Status table_note_index_probe(Ctx *ctx, RosFile *file, uint32_t group, Str key)
+{
+    Status st = OK;
+    ChunkUse use = {.group = group,
+                    .weight = CACHE_WEIGHT_WHOLE * PROBES_PER_USE / PROBES_PER_CHUNK};
+    const Chunk *chunk;
+
+    if (hash_str(key) % PROBES_PER_USE != 0)
+        return OK;
+    for (; use.column <= file->schema.columns_count; use.column++) {
+        TRY(ros_file_use(ctx, file, use, &chunk));
+        if (chunk)
+            column_cache_unpin(chunk);
+    }
+done:
+    return st;
 }
 
 static Status encode_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, Str *rows)
@@ -69,6 +94,8 @@ Status table_file_rows(Ctx *ctx, Scope *scope, const FileRows *from, Str *keys, 
         TRY(row_file_read(ctx, scope, from, keys, rows, &is_answered));
     if (!has_entries)
         return is_answered ? OK : encode_file_rows(ctx, scope, from, keys, rows);
+    if (is_answered && from->count)
+        TRY(table_note_index_probe(ctx, from->file, from->group, keys[0]));
     TRY(is_answered ? entries_decode(ctx, from->file, &(EntryBatch){keys, rows, from->count})
                     : entries_read(ctx, scope, from, keys, rows));
 done:
