@@ -8,6 +8,7 @@
 #include "catalog/external/external.h"
 #include "catalog/external/function_acl.h"
 #include "catalog/external/members.h"
+#include "catalog/external/membership.h"
 #include "catalog/partition/inheritance.h"
 #include "catalog/partition/key_class.h"
 #include "catalog/partition/views.h"
@@ -515,6 +516,12 @@ static bool write_class_depends(void *arg, const Object *object)
 
     if (is_function_acl(object))
         return true;
+    if (object->kind == OBJECT_EXTENSION_MEMBER) {
+        const Object *owned = membership_member(((ViewWalk *)arg)->catalog, member);
+        if (owned)
+            write_edge(arg, part_of(owned), member->depends[1]);
+        return true;
+    }
     if (object->kind == OBJECT_EXTENSION && str_is(object->name, OWN_VIEWS_EXTENSION))
         write_own_views(((ViewWalk *)arg)->writer, part_of(object));
     write_edge(arg, part_of(object), (Dependency){.oid = object->schema});

@@ -11,6 +11,7 @@
 #include "commands/event/ddl_log.h"
 #include "commands/event/event_ddl.h"
 #include "commands/external/external_ddl.h"
+#include "commands/external/script.h"
 #include "commands/iceberg/iceberg_ddl.h"
 #include "commands/incremental/incremental_ddl.h"
 #include "commands/materialized.h"
@@ -259,6 +260,8 @@ static Status before_change(void *d, const Object *before, const Object *after)
         return st;
     ddl_log_change(d, before, after);
     st = ddl_guard_catalog(d, before, after);
+    if (st == OK && ((Ddl *)d)->script)
+        st = member_note_change(d, before, after);
     if (st == OK)
         st = ddl_guard_tenants(d, before, after);
     if (st == OK && after)
@@ -295,10 +298,15 @@ Status ddl_execute(Ctx *ctx, Scope *scope, DdlEnv *env, const AstNode *statement
     TRY(ddl_check_database(&d, 0));
     TRY(hold_casts_still(&d));
     Ddl *outer = catalog_guard_arg(d.catalog); /* DDL may call a routine that runs DDL */
+    d.script = outer ? outer->script : NULL;
+    if (d.script)
+        TRY(member_check_statement(&d));
     catalog_set_guard(d.catalog, before_change, &d);
     catalog_set_amender(d.catalog, ddl_mark_cast_user);
     ddl_log_start(&d);
     st = execute(&d, statement);
+    if (st == OK && d.script)
+        st = member_finish_statement(&d);
     if (st == OK)
         st = ddl_finish_multi_writers(&d);
     if (st == OK)

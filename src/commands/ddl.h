@@ -9,6 +9,12 @@
 #include "exec/exec.h"
 #include "sql/sql.h"
 
+/* The statements of an extension, and how they run. */
+typedef struct DdlScript {
+    Str text, search_path;
+    Oid role;
+} DdlScript;
+
 /* What commands need from their session, which is exec.session->session. */
 typedef struct DdlHooks {
     /* Calls `fn` with `role` as the current role. It cannot change roles, and settings that it
@@ -19,6 +25,8 @@ typedef struct DdlHooks {
     Status (*vacate_database)(void *session, const Object *database, bool force);
     /* Whether a deferred trigger of the table has still to fire. */
     bool (*has_pending_triggers)(void *session, Oid table);
+    /* Runs the statements inside the current one, under the restrictions of run_as. */
+    Status (*run_script)(void *session, Scope *scope, const DdlScript *script);
 } DdlHooks;
 
 typedef struct DdlEnv {
@@ -33,7 +41,8 @@ typedef struct DdlEnv {
     bool has_committed; /* this is that second execution */
     bool shards_new_tables;
     const char *placement; /* of new databases; NULL: none */
-    Str source;            /* the whole text: AST locations point into it */
+    Str extension_directory;
+    Str source; /* the whole text: AST locations point into it */
     /* "relation "t" already exists, skipping": level NOTICE. */
     void (*notice)(void *arg, const char *sqlstate, const char *message);
     void *notice_arg;

@@ -27,7 +27,9 @@ typedef struct Ddl {
     bool cascading;       /* dependents of authorized objects are dropped, whoever owns them */
     bool defers_copy;     /* table/online.h will place and fill the new relations */
     bool unguarded;       /* catalog changes are not checked; see table/alter_rows.c */
-    struct Alteration *alteration; /* NULL unless work on rows is pending (table/alter_int.h) */
+    struct Alteration *alteration;  /* NULL unless work on rows is pending (table/alter_int.h) */
+    struct ExtensionScript *script; /* NULL unless one is running (external/script.h) */
+    ARRAY(Oid) members;             /* what a statement of that script has made or granted on */
 } Ddl;
 
 void ddl_init(Ddl *d, Ctx *ctx, Scope *scope, DdlEnv *env);
@@ -292,8 +294,6 @@ Status ddl_set_owner(Ddl *d, const AstSetOwner *ast);
 Status ddl_drop(Ddl *d, const AstDrop *ast);
 Status ddl_truncate(Ddl *d, const AstTruncate *ast);
 Status ddl_comment(Ddl *d, const AstComment *ast);
-Status ddl_grant(Ddl *d, const AstGrant *ast);
-Status ddl_grant_role(Ddl *d, const AstGrantRole *ast);
 Status ddl_reindex(Ddl *d, const AstReindex *ast);
 Status ddl_analyze_table(Ddl *d, const Table *table);
 

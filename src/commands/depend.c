@@ -13,6 +13,7 @@
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/event/ddl_log.h"
+#include "commands/external/script.h"
 #include "commands/partition/inheritance_ddl.h"
 #include "commands/routine/cast_users.h"
 #include "commands/stored/stored.h"
@@ -131,6 +132,14 @@ static void add_item(DropSet *set, DropItem item)
         return;
     u64map_put(set->listed, item.object->oid, set);
     array_push(set->d->scope, &set->items, item);
+    if (item.object->kind != OBJECT_EXTENSION)
+        return;
+    ClassObjects members = membership_list(set->d->catalog, set->d->scope, item.object->oid);
+
+    catalog_pin(set->d->catalog, set->d->scope);
+    for (uint32_t i = 0; i < members.count; i++)
+        add_item(set, (DropItem){.object = membership_member(set->d->catalog, members.data[i]),
+                                 .unasked = true});
 }
 
 void ddl_drop_add(DropSet *set, const Object *object)
@@ -146,13 +155,17 @@ static void report(DropSet *set, const char *dependent, const char *on)
     set->last = dependent;
 }
 
-/* Something that needs CASCADE. */
+/* Something that needs CASCADE. A member of an extension takes the whole extension along. */
 static Status add_dependent(DropSet *set, const Object *object, const char *on)
 {
     Status st = OK;
 
     if (contains(set, object->oid))
         return OK;
+    const Object *extension = member_guardian(set->d, object);
+
+    if (extension)
+        return add_dependent(set, extension, on);
     if (set->cascade)
         TRY(ddl_lock(set->d, object->oid, TABLE_ACCESS_EXCLUSIVE));
     report(set, ddl_describe(set->d, object), on);
@@ -599,7 +612,11 @@ static Status check_owner(DropSet *set, const DropItem *item)
 
     if (!item->named)
         return OK;
-    if (item->object->kind == OBJECT_INDEX && ((const Index *)item->object)->constraint) {
+    const Object *extension = member_guardian(d, item->object);
+
+    if (extension && !contains(set, extension->oid)) {
+        owner = ddl_describe(d, extension);
+    } else if (item->object->kind == OBJECT_INDEX && ((const Index *)item->object)->constraint) {
         const Object *table = catalog_by_oid(d->catalog, ((const Index *)item->object)->table);
         if (!contains(set, table->oid))
             owner = scope_printf(d->scope, "constraint %.*s on %s", STR_ARGS(item->object->name),
@@ -645,7 +662,10 @@ static Status add_extension_users(DropSet *set, const Object *extension)
 {
     Status st = OK;
     const char *on = ddl_describe(set->d, extension);
+    ClassObjects members = membership_list(set->d->catalog, set->d->scope, extension->oid);
 
+    for (uint32_t i = 0; i < members.count && (set->cascade || set->reported == 0); i++)
+        TRY(ddl_lock(set->d, members.data[i]->depends[0].oid, TABLE_ACCESS_EXCLUSIVE));
     for (uint32_t i = 0; i < set->types.count; i++) {
         const UserType *type = set->types.data[i];
         if (user_range_bound_type(type->object.oid) &&
@@ -891,8 +911,10 @@ Status ddl_drop_run(DropSet *set)
     bool nested = d->cascading;
 
     /* With a subject, the set holds only dependents of a part of a table that is being altered. */
-    for (uint32_t i = 0; !nested && set->subject == NULL && i < set->items.count; i++)
-        TRY(ddl_check_permitted(d, set->items.data[i].object));
+    for (uint32_t i = 0; !nested && set->subject == NULL && i < set->items.count; i++) {
+        if (!set->items.data[i].unasked) /* an extension's members may have other owners */
+            TRY(ddl_check_permitted(d, set->items.data[i].object));
+    }
     d->cascading = true;
     st = drop_all(set);
     d->cascading = nested;

@@ -9,6 +9,7 @@
 #include "commands/class/class_ddl.h"
 #include "commands/constraint/not_null_ddl.h"
 #include "commands/external/foreign_table.h"
+#include "commands/external/script.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
@@ -504,6 +505,25 @@ done:
     return st;
 }
 
+static Status move_members(Ddl *d, const Object *extension, const Schema *schema)
+{
+    Status st = OK;
+    OidList members = {0};
+
+    TRY(member_list_movable(d, extension, schema->object.oid, &members));
+    for (uint32_t i = 0; i < members.count; i++) {
+        const Object *member = catalog_by_oid(d->catalog, members.data[i]);
+
+        if (member->kind == OBJECT_SEQUENCE && ((const Sequence *)member)->owned_by_table)
+            continue; /* it goes with its table */
+        TRY(move(d, member, schema));
+        if (member->kind == OBJECT_TABLE)
+            TRY(move_table_parts(d, (const Table *)member, schema));
+    }
+done:
+    return st;
+}
+
 static Status open_movable(Ddl *d, const AstSetSchema *ast, const Object **out)
 {
     Status st = OK;
@@ -559,6 +579,8 @@ Status ddl_set_schema(Ddl *d, const AstSetSchema *ast)
     }
     TRY(ddl_check_privilege(d, &schema->object, ACL_CREATE));
     TRY(ddl_lock(d, schema->object.oid, TABLE_ACCESS_SHARE));
+    if (object->kind == OBJECT_EXTENSION)
+        TRY(move_members(d, object, schema));
     TRY(move(d, object, schema));
     if (object->kind == OBJECT_TABLE)
         TRY(move_table_parts(d, (const Table *)object, schema));

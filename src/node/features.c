@@ -5,6 +5,7 @@
 #include "features/admin/admin.h"
 #include "features/dynamic/dynamic.h"
 #include "features/edge/edge.h"
+#include "features/extension/extension.h"
 #include "features/files/files.h"
 #include "features/graph/graph.h"
 #include "features/iceberg/iceberg.h"
@@ -36,7 +37,7 @@ static void register_all(void)
     Feature *const features[] = {&upkeep_feature,     &admin_feature,   &large_feature,
                                  &dynamic_feature,    &graph_feature,   &stream_feature,
                                  &edge_feature,       &iceberg_feature, &retention_feature,
-                                 &serverless_feature, &files_feature};
+                                 &serverless_feature, &files_feature,   &extension_feature};
 
     session_register_declarations();
     routine_register_languages(&sql_language, &plpgsql_language);

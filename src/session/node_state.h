@@ -9,7 +9,7 @@
 #include "session/monitor/observed.h"
 #include "session/session.h"
 
-#define FEATURES_MAX 12
+#define FEATURES_MAX 24
 
 struct Node {
     Scope *scope;

@@ -22,6 +22,7 @@
 #include "exec/index/pending.h"
 #include "exec/pool.h"
 #include "monitor/events.h"
+#include "session/nested/script.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/routine/event.h"
@@ -67,7 +68,8 @@ Status session_check_no_block(Session *session, const AstNode *ast)
 void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindEnv *bind,
                      DdlEnv *out)
 {
-    static const DdlHooks hooks = {session_run_as, session_vacate_database, routine_has_deferred};
+    static const DdlHooks hooks = {session_run_as, session_vacate_database, routine_has_deferred,
+                                   nested_run_script};
 
     const Settings *server = session->node->settings;
 
@@ -79,6 +81,7 @@ void session_ddl_env(Session *session, Str text, const Snapshot *snapshot, BindE
                     .hooks = &hooks,
                     .shards_new_tables = settings_bool(session->settings, SETTING_SHARD_NEW_TABLES),
                     .storage = session->node->storage,
+                    .extension_directory = settings_string(server, SETTING_EXTENSION_DIRECTORY),
                     .source = text,
                     .notice = ddl_notice,
                     .notice_arg = session};

@@ -9,6 +9,8 @@
 
 typedef enum AstExternalAction {
     AST_UPDATE_EXTENSION,
+    AST_ADD_TO_EXTENSION, /* these two name a `member` */
+    AST_DROP_FROM_EXTENSION,
     AST_DROP_OWNED, /* these two: `items` are the roles, `role` the new owner */
     AST_REASSIGN_OWNED,
     AST_CREATE_WRAPPER, /* these two: `items` are the options "handler" and "validator" */
@@ -32,6 +34,8 @@ typedef struct AstExternal {
     Str type, version; /* of a server */
     bool sets_version;
     bool cascade;
+    AstObjectType member_type;
+    AstObject *member;
     AstRole *role;
     AstList items;   /* a table's elements; IMPORT: AstTableRef */
     bool excludes;   /* IMPORT takes the tables that are not listed */

@@ -7,7 +7,7 @@ OUT_OF_SCOPE = {
         r"function (\w+\([^)]*\b(internal|cstring)\b|.* (internal|cstring)( #.*)?$|.*#index)|type _?(pg_brin_|gtsvector)|binary pg_brin_|function brin_\w+_send"),
     "triggers that implement keys": r"function (RI_FKey_|unique_key_recheck)",
     "initdb, pg_upgrade and C extensions": (
-        r"function (binary_upgrade_|pg_nextoid|pg_stop_making|pg_import_system|pg_extension_config_dump|amvalidate|postgresql_fdw_validator)"),
+        r"function (binary_upgrade_|pg_nextoid|pg_stop_making|pg_import_system|amvalidate|postgresql_fdw_validator)"),
     "catalogs are computed, so they have no indexes": r"relation \w+ i ",
     "PostgreSQL's files, pages, processes and log": (
         r"(function|readable) (pg_(ls_|read_|stat_file|control_|backup_|walfile_|switch_wal|wal_replay_|create_restore|relation_filepath|rotate_log|current_logfile|"

@@ -233,6 +233,7 @@ STATEMENTS = {
     "EXTERNAL": [
         "DROP OWNED BY typist", "DROP OWNED BY spare, team", "REASSIGN OWNED BY team TO owner",
         "CREATE FOREIGN DATA WRAPPER new", "ALTER FOREIGN TABLE open.file ADD b int",
+        "ALTER EXTENSION file_fdw ADD TABLE s.t", "ALTER EXTENSION file_fdw DROP TABLE s.t",
         "ALTER EXTENSION file_fdw UPDATE", "CREATE SERVER new FOREIGN DATA WRAPPER postgres_fdw",
         "ALTER SERVER far OPTIONS (dbname 'x')", "DROP SERVER far CASCADE", "GRANT USAGE ON FOREIGN SERVER far TO spare",
         *each("CREATE USER MAPPING FOR {}", "CURRENT_USER SERVER far", "spare SERVER far",

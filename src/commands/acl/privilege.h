@@ -31,6 +31,8 @@ Status ddl_check_new_owner(Ddl *d, const Object *object, const Role *owner);
 /* Changes the owner, also as grantor and grantee in the object's ACL. */
 Status ddl_put_owner(Ddl *d, const Object *object, Oid owner);
 
+Status ddl_grant(Ddl *d, const AstGrant *ast);
+Status ddl_grant_role(Ddl *d, const AstGrantRole *ast);
 /* The kind of object that GRANT ... ON `type` is about. */
 ObjectKind ddl_grant_kind(AstObjectType type);
 /* Applies the statement to this object instead of those that it names. */

@@ -317,6 +317,7 @@ external:
     CREATE PUBLICATION pub2 {|FOR ALL TABLES|FOR TABLE @published|FOR TABLES IN SCHEMA {public|other}}{| WITH (publish = '{insert|update, delete}')| WITH (publish_via_partition_root)}; @forget
     ALTER PUBLICATION {pub|pub2} {{ADD|SET} TABLE @published|DROP TABLE {t|u}|{ADD|DROP} TABLES IN SCHEMA other|SET (publish = 'insert, truncate')|RENAME TO pub3|OWNER TO ann}; @forget
     DROP {PUBLICATION {pub|IF EXISTS pub2}|SERVER {srv|IF EXISTS far}|EXTENSION {file_fdw|postgres_fdw}|USER MAPPING {|IF EXISTS }FOR {ann|PUBLIC} SERVER far|FOREIGN TABLE {ft|remote}}@cascade; @forget
+    ALTER EXTENSION file_fdw {ADD|DROP} {TABLE {t|u}|SCHEMA other}
     CREATE EXTENSION IF NOT EXISTS postgres_fdw; CREATE SERVER {|IF NOT EXISTS }far {|TYPE 'x' VERSION '1' }FOREIGN DATA WRAPPER postgres_fdw{| OPTIONS (dbname 'd')| OPTIONS (wrong 'x')}
     ALTER SERVER far {OPTIONS ({ADD|SET} dbname 'e')|OPTIONS (DROP dbname)|VERSION '2'|OWNER TO ann|RENAME TO near}
     {CREATE USER MAPPING {|IF NOT EXISTS }|ALTER USER MAPPING }FOR {ann|PUBLIC|CURRENT_USER} SERVER far OPTIONS (user 'u')

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs an extension's script as nested statements of the CREATE or ALTER EXTENSION that has read
+// it. The session's thread.
+#ifndef DBASPOT_SESSION_NESTED_SCRIPT_H
+#define DBASPOT_SESSION_NESTED_SCRIPT_H
+
+#include "commands/ddl.h"
+
+/* DdlHooks.run_script. */
+Status nested_run_script(void *session, Scope *scope, const DdlScript *script);
+
+#endif
