@@ -363,6 +363,23 @@ void activity_list_users(Scope *scope, const Observer *asks, Oid database, Datab
     mutex_unlock(&list->mutex);
 }
 
+bool activity_stop(const MonitoredNode *node, int32_t pid, bool terminate)
+{
+    ActivityList *list = node->activity;
+    bool found = false;
+
+    if (pid < ACTIVITY_OWN_PID_MIN)
+        return node->control->stop && node->control->stop(node->control->arg, pid, terminate);
+    mutex_lock(&list->mutex);
+    for (const Activity *at = list->first; at && !found; at = at->next) {
+        found = at->owner.info->backend_pid == pid;
+        if (found) /* such a session ends with its statement */
+            at->owner.cancel(at->owner.info->session);
+    }
+    mutex_unlock(&list->mutex);
+    return found;
+}
+
 bool activity_cancel_upkeep(ActivityList *list, Oid database)
 {
     bool has_any = false;

@@ -15,6 +15,10 @@
 #include "os/tls.h"
 #include "txn/txn.h"
 
+/* From here on, pids are those of sessions that the node opens for users, such as scheduled jobs.
+ */
+#define ACTIVITY_OWN_PID_MIN 2000000000
+
 /* Of a node. */
 typedef struct ActivityList ActivityList;
 typedef struct Activity Activity;
@@ -78,6 +82,8 @@ void activity_transaction(Activity *activity, uint64_t id, int64_t start_us);
 Status activity_begin_upkeep(Ctx *ctx, Activity *activity);
 /* Says that the session waits for the others to leave `database`; 0: it no longer does. */
 void activity_set_vacated(Activity *activity, Oid database);
+/* Cancels the statement of a session on this node, or ends the session. False if there is none. */
+bool activity_stop(const MonitoredNode *node, int32_t pid, bool terminate);
 /* Returns whether any is still there. */
 bool activity_cancel_upkeep(ActivityList *list, Oid database);
 

@@ -63,8 +63,8 @@ bool cluster_activity_serve(Scope *scope, const MonitoredNode *node, ByteReader 
         return false;
     if (question == ASK_ROWS)
         values = activity_list_rows(scope, node, &(Datum){.is_null = !pid, .int32 = pid}, &count);
-    else if (!request->bad && node->control->stop)
-        node->control->stop(node->control->arg, pid, question == ASK_TERMINATE);
+    else if (!request->bad)
+        activity_stop(node, pid, question == ASK_TERMINATE);
     for (size_t i = 0; i < (size_t)count * COLUMNS_COUNT; i++) {
         values[i].is_null |= !wants_certificates && is_of_certificate(i % COLUMNS_COUNT);
         bytes_put_u8(answer, values[i].is_null);
@@ -219,7 +219,6 @@ Status cluster_activity_stop(Ctx *ctx, const Observer *asks, int32_t pid, bool t
                              bool *found)
 {
     Status st = OK;
-    const NodeControl *control = asks->node.control;
     Scope *scope = scope_open(NULL, "sessions");
     RowList rows = collect(scope, &asks->node, &(Datum){.int32 = pid});
     uint32_t count;
@@ -231,7 +230,7 @@ Status cluster_activity_stop(Ctx *ctx, const Observer *asks, int32_t pid, bool t
         goto done;
     TRY(activity_may_stop_role(ctx, asks, (Oid)rows.data[0][COLUMN_ROLE].int64, terminate));
     const Datum *own = activity_list_rows(scope, &asks->node, &(Datum){.int32 = pid}, &count);
-    *found = count == 0 || (control->stop && control->stop(control->arg, pid, terminate));
+    *found = count == 0 || activity_stop(&asks->node, pid, terminate);
     if (count == 0 || is_in_state(own, "idle"))
         ask(scope, &asks->node, terminate ? ASK_TERMINATE : ASK_CANCEL, pid);
 done:

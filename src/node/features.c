@@ -3,6 +3,7 @@
 // The features that every node has. Their jobs stop in the reverse of this order, so the audit job
 // takes the entries that the others have left.
 #include "features/admin/admin.h"
+#include "features/cron/cron.h"
 #include "features/dynamic/dynamic.h"
 #include "features/edge/edge.h"
 #include "features/extension/extension.h"
@@ -37,10 +38,12 @@ static void register_all(void)
     Feature *const features[] = {&upkeep_feature,     &admin_feature,   &large_feature,
                                  &dynamic_feature,    &graph_feature,   &stream_feature,
                                  &edge_feature,       &iceberg_feature, &retention_feature,
-                                 &serverless_feature, &files_feature,   &extension_feature};
+                                 &serverless_feature, &files_feature,   &extension_feature,
+                                 &cron_feature};
 
     session_register_declarations();
     routine_register_languages(&sql_language, &plpgsql_language);
+    package_register(&cron_package);
     for (size_t i = 0; i < ARRAY_COUNT(features); i++)
         feature_register(features[i]);
 }

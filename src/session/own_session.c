@@ -50,6 +50,18 @@ Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
     return session_open(ctx, node, &options, &out->session);
 }
 
+Status own_session_log_in(Ctx *ctx, Node *node, SessionOptions options, OwnSession *out)
+{
+    ASSERT(!options.background && options.backend_pid >= ACTIVITY_OWN_PID_MIN);
+    options.wake = wake;
+    options.wake_arg = out;
+    Status st = session_open(ctx, node, &options, &out->session);
+
+    if (st == OK)
+        session_rest(out->session); /* so that pg_stat_activity has its application's name */
+    return st;
+}
+
 Status own_session_open_for(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table,
                             Str name, OwnSession *own)
 {

@@ -19,6 +19,9 @@ Str own_session_role(const Catalog *catalog);
 /* `out` must stay where it is. `sink` may be empty. */
 Status own_session_open(Ctx *ctx, Node *node, Str role, Str database, Str name,
                         const SessionSink *sink, OwnSession *out);
+/* The same as a login of a role, whose limits and default settings apply. Its backend_pid is at
+   least ACTIVITY_OWN_PID_MIN. The caller enforces its timeouts with session_cancel_overdue. */
+Status own_session_log_in(Ctx *ctx, Node *node, SessionOptions options, OwnSession *out);
 /* A superuser's session in the table's database that is charged to its owner; see session_work_for.
    Keeps `own->session` if that is such a one, and else closes it. It is NULL after a failure. */
 Status own_session_open_for(Ctx *ctx, Node *node, const Catalog *catalog, const Object *table,

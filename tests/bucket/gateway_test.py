@@ -281,6 +281,15 @@ def test_expiry_wakes_a_branch(site):
 
 
 @case
+def test_a_scheduled_job_wakes_a_branch(site):
+    gateway = Gateway(site, "g", "--suspend-after", "1s", "--look-interval", "200ms")
+    sql(gateway, "create table t (); create extension pg_cron; select cron.schedule('6 seconds', 'insert into t default values')")
+    wait_for(lambda: gateway.text().count('branch "main" is asleep') >= 2, "a second sleep")
+    gateway.stop()
+    equal(value(site.open("a", "--cron-launch-active-jobs=off"), "select count(*) > 0 from t"), "t")
+
+
+@case
 def test_usage(site):
     server = site.open("a")
     sql(server, "select dbaspot.create_tenant('acme'), dbaspot.create_tenant('other')", "alter role acme login", "create database acme owner acme")

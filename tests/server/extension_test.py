@@ -154,7 +154,7 @@ def test_tenants(site):
         admin.rows("SELECT dbaspot.create_tenant('acme'); ALTER ROLE acme LOGIN")
         admin.rows("CREATE DATABASE acme OWNER acme")
     with Client(site, user="acme", database="acme") as tenant:
-        refuses(tenant, ("CREATE EXTENSION shop", "42501"))
+        refuses(tenant, ("CREATE EXTENSION shop", "42501"), ("CREATE EXTENSION pg_cron", "42501"))
         tenant.rows("CREATE EXTENSION safe CASCADE")
         equal(tenant.rows("TABLE haven.who"), [["postgres", "acme", "4"]])
         tenant.rows("DROP EXTENSION safe, tools")

@@ -9,6 +9,7 @@
 #include "bucket/share.h"
 #include "catalog/retention/policy.h"
 #include "exec/pool.h"
+#include "features/cron/cron.h"
 #include "features/retention/retention.h"
 #include "os/clock.h"
 #include "txn/delegated.h"
@@ -77,13 +78,26 @@ Status store_write_view(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
     return OK;
 }
 
-/* A gateway would merge the shards of a branch that may be meant for a cluster. */
-int64_t serverless_branch_wake_us(Node *node)
+static int64_t expiry_wake_us(Node *node)
 {
-    int64_t us =
-        txn_manager_has_shards(node->txns) ? INT64_MAX : retention_feature.sleep_us_max(node);
+    int64_t us = retention_feature.sleep_us_max(node);
 
     return us == INT64_MAX ? 0 : clock_wall_us() + us;
+}
+
+/* A gateway would merge the shards of a branch that may be meant for a cluster. */
+static int64_t first_wake_us(Node *node, int64_t expiry_us)
+{
+    int64_t job_us = cron_next_run_us(node);
+
+    if (txn_manager_has_shards(node->txns))
+        return 0;
+    return job_us == INT64_MAX || (expiry_us && expiry_us < job_us) ? expiry_us : job_us;
+}
+
+int64_t serverless_branch_wake_us(Node *node)
+{
+    return first_wake_us(node, expiry_wake_us(node));
 }
 
 static void offer_wake(Job *job)
@@ -93,9 +107,9 @@ static void offer_wake(Job *job)
     uint64_t version = catalog_version(catalog_open(node->catalogs, job->scope, 0, NULL));
 
     if (version != state->watched_version)
-        state->wake_us = serverless_branch_wake_us(node);
+        state->wake_us = expiry_wake_us(node);
     state->watched_version = version;
-    bucket_set_wake(node->bucket, state->wake_us);
+    bucket_set_wake(node->bucket, first_wake_us(node, state->wake_us));
 }
 
 static bool look_for_hold(void *is_found, const Object *object)

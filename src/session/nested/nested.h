@@ -17,6 +17,7 @@ typedef struct NestedFrame {
     struct NestedFrame *outer;
     bool read_only; /* not VOLATILE: it reads at the calling statement's snapshot */
     bool may_commit;
+    Oid invoker; /* the role that has called a SECURITY DEFINER routine; else 0 */
     const TriggerFiring *trigger;
     const struct EventFiring *event; /* catalog/routine/event_trigger.h */
     /* Appends the frame's line of the error context; may be NULL. */

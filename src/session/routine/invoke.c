@@ -82,6 +82,7 @@ static Status run_configured(Invocation *invocation, const Compiled *compiled)
     if (switches && (st = check_past_as_owner(session, &routine->head.object)) != OK)
         return st;
     invocation->frame.may_commit = false;
+    invocation->frame.invoker = switches ? caller : OID_INVALID;
     if (switches)
         session_switch_role(session, routine->head.object.owner, true);
     for (; applied < routine->settings_count; applied++) {
