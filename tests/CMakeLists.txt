@@ -319,6 +319,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cli/${test}" PROPERTIES LABELS client TIMEOUT 300)
   endforeach()
+  set_tests_properties(cli/admin PROPERTIES TIMEOUT 900) # each import runs pg_dump several times
 endif()
 
 # The reference pages, against the declaration tables and the program.

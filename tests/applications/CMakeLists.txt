@@ -8,6 +8,10 @@ function(add_applications group)
   set_tests_properties("integration/applications/${group}" PROPERTIES LABELS integration TIMEOUT 1200)
 endfunction()
 
+add_test(NAME "integration/moving" COMMAND tests/applications/moving_test.py $<TARGET_FILE:dbaspot>
+  WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+set_tests_properties("integration/moving" PROPERTIES LABELS integration TIMEOUT 1200)
+
 add_applications(psycopg yoyo eventsourcing sqlacodegen pghistory oscar)
 add_applications(psycopg2 optuna celery dlt pony buildbot peewee huey)
 add_applications(asyncpg_pg8000 piccolo aerich apscheduler csvkit)

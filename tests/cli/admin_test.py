@@ -111,7 +111,7 @@ def test_import(server):
         url = f"host={source.directory} port=5432 user=postgres"
         subprocess.run(["psql", "-Xq", url, "-c", SOURCE], check=True)
         refused = project.run(1, "import", url)
-        expect("PARSER public.unsupported" in refused and "METHOD lacking" in refused, refused)
+        expect("PARSER unsupported in schema public" in refused and "METHOD lacking" in refused, refused)
         equal(project.rows("SELECT to_regtype('mood')"), [[None]])
         subprocess.run(["psql", "-Xq", url, "-c", "DROP TEXT SEARCH PARSER unsupported; DROP ACCESS METHOD lacking; SELECT lo_from_bytea(7, 'large')"], check=True)
         equal({t["rows"]: t["result"] for t in json.loads(project.run(0, "import", url, "--json"))}, {3: "equal", 500: "equal"})
@@ -126,9 +126,8 @@ def test_import(server):
 def test_import_follows(server):
     project = Project(server, "following")
     with Postgres("-c wal_level=logical") as source, wire.Client(source) as client:
-        client.rows("CREATE TABLE t (id serial); INSERT INTO t DEFAULT VALUES")
-        expect("public.t" in project.run(1, "import", source.url, "--follow"), "a table without an identity")
-        client.rows("ALTER TABLE t ADD PRIMARY KEY (id); CREATE MATERIALIZED VIEW z AS TABLE t; CREATE MATERIALIZED VIEW a AS TABLE z;"
+        client.rows("CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t DEFAULT VALUES")
+        client.rows("CREATE MATERIALIZED VIEW z AS TABLE t; CREATE MATERIALIZED VIEW a AS TABLE z;"
                     "CREATE MATERIALIZED VIEW unfilled AS SELECT 1 / 0 AS n WITH NO DATA")
         project.run(0, "import", source.url, "--follow")
         expect("not empty" in project.run(1, "import", source.url, "--follow"), "a second import")
@@ -169,7 +168,8 @@ def test_import_carries_rules(server):
     with Postgres("-c wal_level=logical") as source, wire.Client(source) as client:
         client.rows(GUARDED)
         project.run(0, "import", source.url, "--follow")
-        expect("Role guest gets no password" in project.stderr, project.stderr)
+        md5 = "SELECT rolpassword FROM pg_authid WHERE rolname = 'guest'"
+        expect(project.rows(md5) == client.rows(md5) or "PASSWORD of role guest is not copied" in project.stderr, project.stderr)
         for query in ("SELECT datconnlimit, shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = current_database()",
                       "SELECT proowner::regrole, proacl FROM pg_proc WHERE proname = 'peek'", "SELECT defaclacl FROM pg_default_acl",
                       "SELECT rolpassword FROM pg_authid WHERE rolname LIKE 'Ann%'", LARGE):
@@ -203,6 +203,98 @@ def test_import_carries_rules(server):
 
         bare.run(0, "import", source.url, "--drop-privileges", "--drop-settings")
         equal(bare.rows("SELECT peek(), current_setting('search_path')"), [["postgres", '"$user", public']])
+
+
+TROUBLED = r"""
+CREATE SCHEMA app; CREATE SCHEMA old; CREATE TABLE old.junk (n int); CREATE EXTENSION adminpack; CREATE EXTENSION pg_visibility;
+GRANT EXECUTE ON FUNCTION pg_visibility_map(regclass) TO PUBLIC;
+CREATE TABLE app.secret (id serial PRIMARY KEY) PARTITION BY HASH (id);
+CREATE TABLE app.share PARTITION OF app.secret FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+CREATE TABLE app.item (id int PRIMARY KEY, secret int REFERENCES app.secret, kind regtype, n int);
+INSERT INTO app.item SELECT i, NULL, CASE WHEN i IN (7, 4000) THEN 'old.junk' ELSE 'int' END::regtype, i FROM generate_series(1, 5000) i;
+CREATE TABLE app.stamp (id int PRIMARY KEY, tag text DEFAULT E'\n--\n-- Name: x; Type: TABLE; Schema: app; Owner: -\n--\n');
+INSERT INTO app.stamp VALUES (1);
+CREATE ACCESS METHOD lacking TYPE TABLE HANDLER heap_tableam_handler;
+CREATE FUNCTION app.direct() RETURNS void LANGUAGE plpgsql AS $$ BEGIN PERFORM Pg_Visibility_Map('app.item'); END $$;
+CREATE FUNCTION app.dynamic() RETURNS void LANGUAGE plpgsql AS $$ BEGIN EXECUTE 'SELECT ''x'', pg_check_frozen(1)'; END $$;
+CREATE FUNCTION app.fine() RETURNS text LANGUAGE sql AS $$ SELECT lower(text(1)) /* pg_check_frozen(1) */ || coalesce(NULL, 'x') $$;
+CREATE ROLE bystander LOGIN PASSWORD 'pw'
+"""
+LEFT_OUT = ("--exclude-schema", "old", "--exclude-table", "app.sec*", "--exclude-extension", "adminpack", "--exclude-extension=pg_vis*")
+
+
+def test_dry_run_and_filters(server):
+    project, narrow = Project(server, "filtered"), Project(server, "narrow")
+    with Postgres() as source, wire.Client(source) as client:
+        client.rows(TROUBLED)
+        found = differences(project.run(3, "import", source.url, "--dry-run", "--follow", "--json", *LEFT_OUT))
+        equal(set(found), {"REPLICATION", "ACCESS METHOD lacking", "FUNCTION direct() in schema app", "FUNCTION dynamic() in schema app",
+                           "ROW (id)=(7) of app.item, column kind", "ROW (id)=(4000) of app.item, column kind"})
+        expect("pg_check_frozen" in found["FUNCTION dynamic() in schema app"], found)
+        equal(project.rows("SELECT to_regnamespace('app')"), [[None]])
+        expect("matches nothing" in project.run(1, "import", source.url, "--exclude-table", "secrets"), "a misspelled filter")
+        options = (*LEFT_OUT, "--exclude-object", "ACCESS METHOD *", "--roles")
+        expect("FUNCTION direct()" in project.run(1, "import", source.url, *options), "a routine that would fail")
+
+        options += ("--allow-missing-functions",)
+        expect("--resume" in project.run(1, "import", source.url, *options), "a bad row")
+        client.rows("UPDATE app.item SET kind = 'int'")
+        expect("--resume" in project.run(1, "import", source.url, *options), "a second import")
+        project.run(0, "import", source.url, "--resume", *options)
+        equal(project.rows("SELECT relname FROM pg_class WHERE relkind IN ('r', 'p', 'S') AND oid >= 16384 ORDER BY 1"), [["item"], ["stamp"]])
+        password = "SELECT rolpassword FROM pg_authid WHERE rolname = 'bystander'"
+        equal(project.rows(password), client.rows(password))
+
+        project.rows("UPDATE app.item SET n = 0 WHERE id = 9; DELETE FROM app.item WHERE id = 12; INSERT INTO app.item VALUES (0)")
+        (examples,) = (t["examples"] for t in json.loads(project.run(3, "import", source.url, "--verify-only", "--json", *options)) if "examples" in t)
+        equal({tuple(example.values()) for example in examples},
+              {("(id)=(9)", "n", "value differs"), ("(id)=(12)", None, "missing"), ("(id)=(0)", None, "only in the target")})
+        narrow.run(0, "import", source.url, "--schema", "app", "--table", "secret", *options[4:])
+        equal(narrow.rows("SELECT relname FROM pg_class WHERE relkind IN ('r', 'p', 'S') AND oid >= 16384 ORDER BY 1"),
+              [["secret"], ["secret_id_seq"], ["share"]])
+
+
+MOVING = """
+CREATE TABLE a_still (id int PRIMARY KEY); CREATE TABLE b_busy (id serial PRIMARY KEY); CREATE UNLOGGED TABLE cache (id int PRIMARY KEY);
+CREATE TABLE keyless (n int REFERENCES a_still);
+CREATE TABLE z_event (day int, id int, PRIMARY KEY (day, id)) PARTITION BY LIST (day); CREATE INDEX ON z_event (id);
+CREATE TABLE z_event_1 PARTITION OF z_event FOR VALUES IN (1);
+INSERT INTO a_still VALUES (1); INSERT INTO b_busy DEFAULT VALUES; INSERT INTO keyless VALUES (1), (1); INSERT INTO z_event VALUES (1, 1);
+CREATE FUNCTION passes() RETURNS bool LANGUAGE sql AS 'SELECT pg_advisory_xact_lock_shared(1) IS NOT NULL';
+ALTER TABLE z_event ADD CHECK (passes())
+"""
+CHANGES = """CREATE TABLE z_event_{0} PARTITION OF z_event FOR VALUES IN ({0}); INSERT INTO z_event VALUES ({0}, 1), (1, {0});
+    INSERT INTO b_busy DEFAULT VALUES; INSERT INTO cache VALUES ({0}); UPDATE keyless SET n = nullif({0}, 2) / {0}; SELECT lo_from_bytea({0}, 'x')"""
+CONTENTS = "SELECT (SELECT array_agg(e ORDER BY e) FROM z_event e), (SELECT array_agg(n) FROM keyless), (SELECT sum(id) FROM cache)"
+
+
+def test_import_resumes_and_goes_back(server):
+    project = Project(server, "moving")
+    with Postgres("-c wal_level=logical") as source, wire.Client(source) as client:
+        client.rows(MOVING)
+        with wire.Client(server, database="moving") as holder:  # it stops the import at its last table
+            holder.rows("SELECT pg_advisory_lock(1)")
+            with subprocess.Popen([server.program, "import", source.url, "--follow", "--to", f"{server.url}?dbname=moving"]) as first:
+                try:
+                    web.wait_for(lambda: holder.rows("SELECT FROM pg_locks WHERE NOT granted"), "the last table")
+                finally:
+                    first.kill()
+        client.rows(CHANGES.format(2))
+        expect("with --follow" in project.run(1, "import", source.url, "--resume"), "another mode")
+        project.run(0, "import", source.url, "--follow", "--resume")
+        expect("a_still is already copied" in project.stderr and "b_busy is already" not in project.stderr, project.stderr)
+        client.rows(CHANGES.format(3))
+        project.run(0, "import", source.url, "--finish", "--reverse")
+        equal(project.rows(CONTENTS), client.rows(CONTENTS))
+        expect("already follows" in project.run(1, "import", source.url, "--reverse"), "a second way back")
+        project.rows(CHANGES.format(4))
+        web.wait_for(lambda: client.value("SELECT count(*) FROM b_busy") == "4", "the old server")
+        project.run(0, "import", source.url, "--switch-back")
+        equal(client.rows(CONTENTS), project.rows(CONTENTS))
+        equal(client.value("INSERT INTO b_busy DEFAULT VALUES RETURNING id"), "5")
+        for side in client, project:
+            equal(side.rows("SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots "
+                            "UNION SELECT subname FROM pg_subscription UNION SELECT nspname FROM pg_namespace WHERE nspname ~ 'dbaspot'"), [])
 
 
 def test_import_keeps_the_default_collation(server):

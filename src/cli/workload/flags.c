@@ -65,6 +65,8 @@ Status flags_parse(Ctx *ctx, Scope *scope, const Flag *flags, size_t count, char
             TRY(set_number(ctx, flag, value));
         else if (flag->fraction)
             TRY(set_fraction(ctx, flag, value));
+        else if (flag->list)
+            array_push(scope, flag->list, value);
         else
             *flag->text = value;
     }

@@ -5,7 +5,9 @@
 #ifndef DBASPOT_CLI_WORKLOAD_FLAGS_H
 #define DBASPOT_CLI_WORKLOAD_FLAGS_H
 
-#include "base/scope.h"
+#include "base/array.h"
+
+typedef ARRAY(const char *) FlagList;
 
 typedef struct Flag {
     const char *name; /* with its dashes */
@@ -14,6 +16,7 @@ typedef struct Flag {
     int64_t *number;
     double *fraction;
     const char **text;
+    FlagList *list;    /* gets each value of a flag that may be repeated */
     int64_t low, high; /* of a number */
 } Flag;
 

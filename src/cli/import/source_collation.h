@@ -2,10 +2,10 @@
 //
 // For `dbaspot import`: a dump does not carry its database's default collation, so the target must
 // already have it. One thread.
-#ifndef DBASPOT_CLI_ADMIN_SOURCE_COLLATION_H
-#define DBASPOT_CLI_ADMIN_SOURCE_COLLATION_H
+#ifndef DBASPOT_CLI_IMPORT_SOURCE_COLLATION_H
+#define DBASPOT_CLI_IMPORT_SOURCE_COLLATION_H
 
-#include "cli/admin/follow.h"
+#include "cli/admin/admin.h"
 
 /* Fails, saying how to create a fitting target, if text would sort differently there. */
 Status source_collation_check(Admin *admin, PgClient *source, PgClient *target);

@@ -2,7 +2,7 @@
 //
 // Both defaults are reduced to an ICU language tag, or to nothing for code point order. The C
 // library's locales do not exist here. See source_collation.h.
-#include "cli/admin/source_collation.h"
+#include "cli/import/source_collation.h"
 
 /* The columns of pg_database differ between versions. */
 static const char describe[] =

@@ -3,9 +3,7 @@
 // What a dump of one database's schema lacks: roles, the database's own properties, and large
 // objects. Each kind has one query, which runs on both sides and gives a Fact for each object.
 // See import.h.
-#include "cli/admin/import.h"
-
-#include "base/map.h"
+#include "cli/import/import.h"
 
 #define LARGE_PREFIX "LARGE OBJECT "
 #define CHUNK_BYTES  (1 << 20)
@@ -41,8 +39,8 @@ static const char prefix[] =
     "db AS (SELECT * FROM pg_database WHERE datname = current_database()), "
     "known AS (SELECT * FROM pg_roles WHERE $2::oid[] IS NULL OR oid = ANY ($2::oid[]))";
 
-/* The roles that the database names, their members, and the groups of both. The first superuser has
-   no rows in pg_shdepend. */
+/* The roles that the database names or that own jobs ($1), their members, and the groups of both.
+   The first superuser has no rows in pg_shdepend. */
 static const char wanted_roles[] =
     "WITH RECURSIVE db AS (SELECT * FROM pg_database WHERE datname = current_database()), "
     "named(oid) AS (SELECT refobjid FROM pg_shdepend, db WHERE refclassid = 'pg_authid'::regclass "
@@ -52,6 +50,7 @@ static const char wanted_roles[] =
     "UNION SELECT relowner FROM pg_class WHERE oid >= 16384 "
     "UNION SELECT proowner FROM pg_proc WHERE oid >= 16384 "
     "UNION SELECT typowner FROM pg_type WHERE oid >= 16384 "
+    "UNION SELECT oid FROM pg_roles WHERE rolname = ANY ($1::name[]) "
     "UNION SELECT setrole FROM pg_db_role_setting, db WHERE setdatabase = db.oid), "
     "members(oid) AS (TABLE named "
     "UNION SELECT member FROM pg_auth_members JOIN members ON roleid = members.oid), "
@@ -72,12 +71,10 @@ static const char list_roles[] =
     "' VALID UNTIL ' || quote_literal(rolvaliduntil)), '', '' "
     "FROM known WHERE rolname !~ '^pg_' ORDER BY 1";
 
-/* A superuser's password would end the target's logins without one, the import's own among them. */
 static const char list_passwords[] =
-    "SELECT 'ROLE ' || rolname, rolpassword ~ '^SCRAM-SHA-256', "
+    "SELECT 'ROLE ' || rolname, rolsuper, "
     "format('ALTER ROLE %I PASSWORD %L', rolname, rolpassword), rolname, '' "
-    "FROM pg_authid WHERE oid IN (SELECT oid FROM known) AND NOT rolsuper "
-    "AND rolpassword IS NOT NULL ORDER BY 1";
+    "FROM pg_authid WHERE oid IN (SELECT oid FROM known) AND rolpassword IS NOT NULL ORDER BY 1";
 
 /* From PostgreSQL 16 on, a membership has options, and a row for each grantor. */
 static const char list_memberships[] =
@@ -152,16 +149,11 @@ static const char list_large_objects[] =
 
 // --- reading ------------------------------------------------------------------------------------
 
-static const char *cell(const Survey *self, const PgClient *client, int row, int column)
-{
-    return scope_strdup(self->scope, pg_client_value(client, row, column));
-}
-
 static Status read_facts(const Survey *self, PgClient *client, const char *query, Facts *out)
 {
     Status st = OK;
     const char *values[] = {self->database,
-                            client == self->import->source ? self->wanted_roles : NULL,
+                            client == self->import->source.client ? self->wanted_roles : NULL,
                             self->import->drops_privileges ? "false" : "true"};
 
     *out = (Facts){.by_name = strmap_new(self->scope)};
@@ -169,10 +161,11 @@ static Status read_facts(const Survey *self, PgClient *client, const char *query
                           scope_printf(self->scope, "%s %s", prefix, query)));
     TRY(pg_client_run(self->ctx, client, "", values, ARRAY_COUNT(values)));
     for (int row = 0; row < pg_client_rows_count(client); row++) {
-        Fact fact = {.name = cell(self, client, row, 0),
-                     .state = cell(self, client, row, 1),
-                     .statement = cell(self, client, row, 2),
-                     .roles = {cell(self, client, row, 3), cell(self, client, row, 4)}};
+        Fact fact = {.name = import_value(self->import, client, row, 0),
+                     .state = import_value(self->import, client, row, 1),
+                     .statement = import_value(self->import, client, row, 2),
+                     .roles = {import_value(self->import, client, row, 3),
+                               import_value(self->import, client, row, 4)}};
         array_push(self->scope, &out->all, fact);
     }
     for (uint32_t i = 0; i < out->all.count; i++)
@@ -183,9 +176,9 @@ done:
 
 static Status read_sides(const Survey *self, const char *query, Sides *out)
 {
-    Status st = read_facts(self, self->import->source, query, &out->source);
+    Status st = read_facts(self, self->import->source.client, query, &out->source);
 
-    return st == OK ? read_facts(self, self->import->target, query, &out->target) : st;
+    return st == OK ? read_facts(self, self->import->target.client, query, &out->target) : st;
 }
 
 static Status begin_survey(Import *import, Survey *self)
@@ -193,10 +186,13 @@ static Status begin_survey(Import *import, Survey *self)
     Status st = OK;
 
     *self = (Survey){.import = import, .ctx = import->admin->ctx, .scope = import->admin->scope};
-    TRY(pg_client_execute(self->ctx, import->target, "SELECT current_database()"));
-    self->database = cell(self, import->target, 0, 0);
-    TRY(pg_client_execute(self->ctx, import->source, wanted_roles));
-    self->wanted_roles = cell(self, import->source, 0, 0);
+    TRY(pg_client_execute(self->ctx, import->target.client, "SELECT current_database()"));
+    self->database = import_value(self->import, import->target.client, 0, 0);
+    if (!import->copies_all_roles) {
+        TRY(pg_client_prepare(self->ctx, import->source.client, "", wanted_roles));
+        TRY(pg_client_run(self->ctx, import->source.client, "", &import->job_owners, 1));
+        self->wanted_roles = import_value(self->import, import->source.client, 0, 0);
+    }
     TRY(read_sides(self, list_roles, &self->roles));
 done:
     return st;
@@ -227,21 +223,20 @@ static bool is_new_role(const Survey *self, const char *role)
 /* Without privileges no role is created, so the settings of missing roles are left out. */
 static bool applies(const Survey *self, const Fact *fact)
 {
+    if (import_matches(&self->import->filters.excluded_objects, fact->name))
+        return false;
     return !self->import->drops_privileges || !is_new_role(self, fact->roles[0]);
 }
 
 // --- copying ------------------------------------------------------------------------------------
 
-static StrBuf *new_text(const Survey *self)
+static void add_step(const Survey *self, Steps *steps, const Fact *fact)
 {
-    StrBuf *text = scope_new(self->scope, StrBuf);
-
-    strbuf_init_in(text, self->scope);
-    return text;
+    array_push(self->scope, steps, ((ImportStep){fact->name, fact->statement, STEP_DEFINITION}));
 }
 
 /* Roles that the target has already may serve other databases, and stay as they are. */
-static Status script_roles(const Survey *self, StrBuf *script, StrBuf *report)
+static Status plan_roles(const Survey *self, Steps *steps, StrBuf *report)
 {
     Status st = OK;
     Sides memberships;
@@ -250,48 +245,52 @@ static Status script_roles(const Survey *self, StrBuf *script, StrBuf *report)
     for (uint32_t i = 0; i < self->roles.source.all.count; i++) {
         const Fact *role = &self->roles.source.all.data[i];
 
-        if (find(&self->roles.target, role->name))
-            continue;
-        strbuf_printf(script, "%s;\n", role->statement);
-        strbuf_printf(report, "%s\n", admin_printable(self->scope, role->statement));
+        if (applies(self, role) && !find(&self->roles.target, role->name))
+            add_step(self, steps, role);
     }
     for (uint32_t i = 0; i < memberships.source.all.count; i++) {
         const Fact *grant = &memberships.source.all.data[i];
 
-        if (!is_new_role(self, grant->roles[0]) && !is_new_role(self, grant->roles[1]))
-            continue;
-        strbuf_printf(script, "%s;\n", grant->statement);
-        strbuf_printf(report, "%s\n", admin_printable(self->scope, grant->statement));
+        if (applies(self, grant) &&
+            (is_new_role(self, grant->roles[0]) || is_new_role(self, grant->roles[1])))
+            add_step(self, steps, grant);
     }
+    for (uint32_t i = 0; i < steps->count; i++)
+        strbuf_printf(report, "%s\n", admin_printable(self->scope, steps->data[i].sql));
 done:
     return st;
 }
 
-static Status script_passwords(const Survey *self, StrBuf *script, StrBuf *report)
+/* A superuser's password would end the target's logins without one, the import's own among them. */
+static Status plan_passwords(const Survey *self, Steps *steps, StrBuf *report)
 {
     Status st = OK;
-    PgClient *source = self->import->source;
+    PgClient *source = self->import->source.client;
     Facts passwords = {0};
 
     TRY(pg_client_execute(self->ctx, source, "SELECT has_table_privilege('pg_authid', 'SELECT')"));
-    if (*pg_client_value(source, 0, 0) == 't')
+    if (import_is_true(source, 0, 0))
         TRY(read_facts(self, source, list_passwords, &passwords));
+    else if (steps->count)
+        strbuf_append_c(report, "No password is copied, since pg_authid cannot be read.\n");
     for (uint32_t i = 0; i < passwords.all.count; i++) {
         const Fact *password = &passwords.all.data[i];
+        const char *name = scope_printf(self->scope, "PASSWORD of role %s", password->roles[0]);
 
-        if (find(&self->roles.target, password->name))
+        if (!applies(self, password) || find(&self->roles.target, password->name))
             continue;
         if (*password->state == 't')
-            strbuf_printf(script, "%s;\n", password->statement);
+            strbuf_printf(report, "%s is not copied, since that is a superuser\n",
+                          admin_printable(self->scope, name));
         else
-            strbuf_printf(report, "Role %s gets no password, since MD5 passwords are not copied.\n",
-                          admin_printable(self->scope, password->roles[0]));
+            array_push(self->scope, steps,
+                       ((ImportStep){name, password->statement, STEP_PASSWORD}));
     }
 done:
     return st;
 }
 
-static Status script_differences(const Survey *self, const char *query, StrBuf *script)
+static Status plan_differences(const Survey *self, const char *query, Steps *steps)
 {
     Sides sides;
     Status st = read_sides(self, query, &sides);
@@ -300,29 +299,27 @@ static Status script_differences(const Survey *self, const char *query, StrBuf *
         const Fact *fact = &sides.source.all.data[i];
 
         if (applies(self, fact) && difference(&sides, fact))
-            strbuf_printf(script, "%s;\n", fact->statement);
+            add_step(self, steps, fact);
     }
     return st;
 }
 
-Status import_make_scripts(Import *self, ImportScripts *out)
+Status import_plan_globals(Import *self, GlobalSteps *out)
 {
+    Status st = OK;
+    StrBuf *report = import_new_text(self);
     Survey survey;
-    Status st = begin_survey(self, &survey);
 
-    if (st != OK)
-        return st;
-    StrBuf *roles = new_text(&survey), *passwords = new_text(&survey);
-    StrBuf *database = new_text(&survey), *report = new_text(&survey);
+    *out = (GlobalSteps){0};
+    TRY(begin_survey(self, &survey));
     if (!self->drops_privileges) {
-        TRY(script_roles(&survey, roles, report));
-        TRY(script_passwords(&survey, passwords, report));
-        TRY(script_differences(&survey, list_database, database));
+        TRY(plan_roles(&survey, &out->roles, report));
+        TRY(plan_passwords(&survey, &out->roles, report));
+        TRY(plan_differences(&survey, list_database, &out->database));
     }
     if (!self->drops_settings)
-        TRY(script_differences(&survey, list_settings, database));
-    *out =
-        (ImportScripts){strbuf_c(roles), strbuf_c(passwords), strbuf_c(database), strbuf_c(report)};
+        TRY(plan_differences(&survey, list_settings, &out->database));
+    out->report = strbuf_c(report);
 done:
     return st;
 }
@@ -330,14 +327,14 @@ done:
 static Status run_on_large_object(const Survey *self, const char *function, const Fact *large)
 {
     return pg_client_execute(
-        self->ctx, self->import->target,
+        self->ctx, self->import->target.client,
         scope_printf(self->scope, "SELECT %s('%s')", function, large->name + strlen(LARGE_PREFIX)));
 }
 
 static Status copy_large_object(const Survey *self, const Fact *large)
 {
     Status st = OK;
-    PgClient *source = self->import->source, *target = self->import->target;
+    PgClient *source = self->import->source.client, *target = self->import->target.client;
     const char *oid = large->name + strlen(LARGE_PREFIX);
 
     TRY(run_on_large_object(self, "lo_create", large));
@@ -364,10 +361,10 @@ Status import_copy_large_objects(Import *self)
 
     TRY(begin_survey(self, &survey));
     TRY(read_sides(&survey, list_large_objects, &sides));
-    TRY(pg_client_prepare(ctx, self->source, "read",
+    TRY(pg_client_prepare(ctx, self->source.client, "read",
                           scope_printf(survey.scope, "SELECT lo_get($1, $2, %d)", CHUNK_BYTES)));
-    TRY(pg_client_prepare(ctx, self->target, "write", "SELECT lo_put($1, $2, $3)"));
-    TRY(pg_client_execute(ctx, self->target, "BEGIN"));
+    TRY(pg_client_prepare(ctx, self->target.client, "write", "SELECT lo_put($1, $2, $3)"));
+    TRY(pg_client_execute(ctx, self->target.client, "BEGIN"));
     for (uint32_t i = 0; i < sides.target.all.count; i++) {
         const Fact *copied = &sides.target.all.data[i],
                    *original = find(&sides.source, copied->name);
@@ -379,7 +376,7 @@ Status import_copy_large_objects(Import *self)
         if (difference(&sides, &sides.source.all.data[i]))
             TRY(copy_large_object(&survey, &sides.source.all.data[i]));
     }
-    TRY(pg_client_execute(ctx, self->target, "COMMIT"));
+    TRY(pg_client_execute(ctx, self->target.client, "COMMIT"));
 done:
     return st;
 }
@@ -423,7 +420,7 @@ static Status compare(const Survey *self, const char *query, CountsExtra counts_
     for (uint32_t i = 0; counts_extra && i < sides.target.all.count; i++) {
         const Fact *fact = &sides.target.all.data[i];
 
-        if (!find(&sides.source, fact->name) && counts_extra(self, fact))
+        if (!find(&sides.source, fact->name) && applies(self, fact) && counts_extra(self, fact))
             import_note(self->import, fact->name, IMPORT_EXTRA);
     }
 done:
