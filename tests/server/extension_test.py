@@ -172,6 +172,16 @@ def test_dumps(site):
               [["3", "0", "f"]])
 
 
+def test_import(site):
+    """Only the user's rows of a configuration table are copied and compared."""
+    with database(site, "exported") as c, database(site, "imported") as imported:
+        c.rows("CREATE EXTENSION shop; INSERT INTO rate (name) VALUES ('half'); INSERT INTO cache VALUES (1)")
+        imported.rows("CREATE EXTENSION shop; INSERT INTO rate VALUES (9, 'of a newer version')")
+        url = f"postgresql://postgres@127.0.0.1:{site.port}"
+        subprocess.run([site.program, "import", f"{url}/exported", "--to", f"{url}/imported"], stdout=subprocess.DEVNULL, check=True)
+        equal(imported.rows("SELECT array_agg(id ORDER BY id), nextval('rate_id_seq'), (TABLE cache) FROM rate"), [["{1,2,9}", "3", None]])
+
+
 def test_bad_control_files(site):
     broken = pathlib.Path(site.packages.name, "broken.control")
     with Client(site) as c:

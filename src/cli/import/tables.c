@@ -33,6 +33,33 @@ static const char list_sequences[] =
     "SELECT format('%%I.%%I', nspname, relname) FROM " COPIED_RELATIONS
     "WHERE relkind = 'S' AND " IS_COPIED;
 
+/* An extension's condition leaves out its own rows, but another version of it may have more. So
+   where the table has a key, the keys of the user's rows take the condition's place. */
+static Status select_by_keys(const Import *self, PgClient *client, ImportTable *table)
+{
+    Status st = OK;
+    StrBuf *key = import_new_text(self), *marks = import_new_text(self);
+
+    for (uint32_t i = 0; i < table->columns.count; i++) {
+        if (!table->columns.data[i].is_key)
+            continue;
+        strbuf_printf(key, "%s%s", key->len ? ", " : "", table->columns.data[i].name);
+        strbuf_append_c(marks, marks->len ? ", %L" : "%L");
+    }
+    if (key->len == 0)
+        return OK;
+    TRY(pg_client_execute(
+        self->ctx, client,
+        scope_printf(self->scope, "SELECT string_agg(format('(%s)', %s), ', ') FROM ONLY %s %s",
+                     strbuf_c(marks), strbuf_c(key), table->name, table->condition)));
+    const char *keys = pg_client_value(client, 0, 0);
+
+    table->condition = *keys ? scope_printf(self->scope, "WHERE (%s) IN (%s)", strbuf_c(key), keys)
+                             : "WHERE false";
+done:
+    return st;
+}
+
 Status import_list_tables(const Import *self, Side *side)
 {
     enum { NAME, CONDITION, IS_MEMBER, IS_PARTITION, CAN_FOLLOW, COLUMN, IS_GENERATED, IS_KEY };
@@ -61,6 +88,10 @@ Status import_list_tables(const Import *self, Side *side)
 
         array_push(self->scope, &table->columns, column);
         table->stored_count += !import_is_true(client, row, IS_GENERATED);
+    }
+    for (uint32_t i = 0; st == OK && i < side->tables.count; i++) {
+        if (*side->tables.data[i].condition)
+            st = select_by_keys(self, client, &side->tables.data[i]);
     }
     return st;
 }

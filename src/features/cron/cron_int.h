@@ -94,8 +94,8 @@ Status tables_read_jobs(CronTables *self, CronJobs *out);
 Status tables_plan(CronTables *self, const CronJob *job);
 /* Commits the job's next time together with the start of the run, unless another node has done so.
    `next` is the job with that time. */
-Status tables_claim(CronTables *self, CronRun *run, const CronJob *next, bool logs,
+Status tables_claim(CronTables *self, CronRun *claimed, const CronJob *next, bool logs,
                     bool *is_claimed);
-Status tables_record_end(CronTables *self, CronRun *run);
+Status tables_record_end(CronTables *self, CronRun *ended);
 
 #endif

@@ -95,7 +95,7 @@ static void end(CronRun *run, const Error *error)
             strbuf_printf(&run->message, "CONTEXT:  %s\n", error->where);
     }
     run->message.len = MIN(run->message.len, MESSAGE_BYTES_MAX);
-    if (!str_utf8_valid(strbuf_str(&run->message), &valid_bytes))
+    if (run->message.len && !str_utf8_valid(strbuf_str(&run->message), &valid_bytes))
         run->message.len = valid_bytes;
     run->end_time = clock_wall_us() - EPOCH_2000_US;
     event_set(&run->ended);

@@ -7,7 +7,7 @@
 
 #include "commands/ddl.h"
 
-/* DdlHooks.run_script. */
-Status nested_run_script(void *session, Scope *scope, const DdlScript *script);
+/* DdlHooks.run_script; `arg` is the session. */
+Status nested_run_script(void *arg, Scope *scope, const DdlScript *script);
 
 #endif
