@@ -206,13 +206,30 @@ Status reverse_find(const Import *back, const char **out)
     return st;
 }
 
+/* An extension may have tables here that it lacks in PostgreSQL. */
+static Import with_shared_tables(const Import *back)
+{
+    Import shared = *back;
+    StrMap *received = strmap_new(back->scope);
+
+    for (uint32_t i = 0; i < back->target.tables.count; i++)
+        strmap_put(received, str_from(back->target.tables.data[i].name), received);
+    memset(&shared.source.tables, 0, sizeof shared.source.tables);
+    for (uint32_t i = 0; i < back->source.tables.count; i++) {
+        if (strmap_get(received, str_from(back->source.tables.data[i].name)))
+            array_push(back->scope, &shared.source.tables, back->source.tables.data[i]);
+    }
+    return shared;
+}
+
 Status reverse_prepare(const Import *back, const char *url, const char **name)
 {
     Status st = OK;
+    Import shared = with_shared_tables(back);
 
     *name = scope_printf(back->scope, REVERSE_PREFIX "%lld", (long long)clock_wall_us());
     TRY(RUN(back, target, "ROLLBACK"));
-    TRY(publish(back, *name, "--switch-back"));
+    TRY(publish(&shared, *name, "--switch-back"));
     st = RUN(back, target,
              "CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %s WITH (copy_data = false, "
              "enabled = false)",
