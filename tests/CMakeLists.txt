@@ -269,6 +269,9 @@ if(TARGET dbaspot)
   add_test(NAME "integration/bucket" COMMAND tests/bucket/faults_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/bucket" PROPERTIES LABELS integration TIMEOUT 1200 ENVIRONMENT SEAWEEDFS=1)
+  add_test(NAME "integration/postgis" COMMAND tests/spatial/oracle_test.py $<TARGET_FILE:dbaspot>
+    WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
+  set_tests_properties("integration/postgis" PROPERTIES LABELS integration TIMEOUT 600)
   add_test(NAME "integration/s3" COMMAND tests/backup/s3_test.py $<TARGET_FILE:dbaspot>
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/s3" PROPERTIES LABELS integration TIMEOUT 600)

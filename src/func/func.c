@@ -13,6 +13,7 @@
 #include "func/func_int.h"
 #include "func/geometry/variants.h"
 #include "func/graph/cypher.h"
+#include "func/spatial/spatial.h"
 #include "os/thread.h"
 #include "types/contrib/cube.h"
 #include "types/contrib/embedding.h"
@@ -205,6 +206,10 @@ static void build(void)
     tables.operators_by_oid = u64map_new(tables.scope);
     for (uint32_t i = 0; i < ARRAY_COUNT(funcs); i++)
         add_func(&funcs[i]);
+    uint32_t spatial_count;
+    const FuncInfo *spatial = spatial_rows(&spatial_count);
+    for (uint32_t i = 0; i < spatial_count; i++)
+        add_func(&spatial[i]);
     add_ascii_twins();
     for (uint32_t i = 0; i < ARRAY_COUNT(aggs); i++) {
         if (!sketch_is_stage(&aggs[i]))

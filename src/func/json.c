@@ -7,6 +7,7 @@
 #include "func/rows.h"
 #include "types/numeric.h"
 #include "types/record.h"
+#include "types/spatial/geojson.h"
 
 #include <string.h>
 
@@ -119,6 +120,10 @@ void json_append_datum(StrBuf *buf, const TypeIoContext *io, const Datum *value)
     }
     if (type == OID_BOOL) {
         strbuf_append_c(buf, value->boolean ? "true" : "false");
+        return;
+    }
+    if (type == OID_GEOMETRY) {
+        geojson_print_stored(buf, datum_str(value));
         return;
     }
     if (type == OID_HSTORE) {

@@ -9,6 +9,7 @@
 #include "os/thread.h"
 #include "types/contrib/embedding.h"
 #include "types/public_oid.h"
+#include "types/spatial/geometry.h"
 
 #include <math.h>
 
@@ -238,9 +239,11 @@ static Str type_text(const FuncCall *call, Oid oid, bool with_typmod, int32_t ty
         return STR("-");
     oid = type_own_oid(oid);
     Oid element = type_info(oid) && type_info(oid)->element ? type_info(oid)->element : oid;
-    if (with_typmod && typmod >= 0 && type_is_embedding(element)) {
+    if (with_typmod && typmod >= 0 && (type_is_embedding(element) || type_is_spatial(element))) {
         Str name = user_type_text(call, element);
-        return str_from(scope_printf(call->scope, "%.*s(%d)%s", (int)name.len, name.ptr, typmod,
+        const char *modifier = type_is_spatial(element) ? spatial_typmod_text(call->scope, typmod)
+                                                        : scope_printf(call->scope, "(%d)", typmod);
+        return str_from(scope_printf(call->scope, "%.*s%s%s", (int)name.len, name.ptr, modifier,
                                      oid == element ? "" : "[]"));
     }
     if (type_is_user(oid) || type_info(oid) == NULL || type_info(oid)->extension)

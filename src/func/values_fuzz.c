@@ -6,6 +6,7 @@
 #include "func/datum_kernel.h"
 #include "types/compare.h"
 #include "types/contrib/ltree.h"
+#include "types/spatial/geometry.h"
 
 #define WORK_MAX         200000
 #define MEMORY_BYTES_MAX (64 << 20)
@@ -17,7 +18,7 @@ static const char *const types[] = {
     "jsonpath", "tsquery",  "tsvector", "nummultirange", "int4range", "inet",
     "cidr",     "macaddr8", "money",    "timetz",        "text",      "hstore",
     "vector",   "ltree",    "lquery",   "ltxtquery",     "query_int", "box",
-    "path",     "polygon",  "line",     "circle",        "cube"};
+    "path",     "polygon",  "line",     "circle",        "cube",      "geometry"};
 
 static Datum constant(FuncCall *call, Oid type, const char *text)
 {
@@ -57,6 +58,16 @@ static void use(FuncCall *call, Datum value)
         run(call, "ts_rewrite", (Datum[]){value, constant(call, OID_TSQUERY, "a & b"), value}, 3);
     } else if (value.type.oid == OID_LQUERY || value.type.oid == OID_LTXTQUERY) {
         run(call, "ltq_regex", (Datum[]){constant(call, OID_LTREE, "a.B_c.ab.a"), value}, 2);
+    } else if (value.type.oid == OID_GEOMETRY) {
+        static const char *const names[] = {"st_astext",   "st_asgeojson", "st_asgml",
+                                            "st_assvg",    "st_geohash",   "st_length",
+                                            "st_isclosed", "st_envelope"};
+        Datum point = constant(call, OID_GEOMETRY, "POINT(1 1)");
+
+        for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+            run(call, names[i], &value, 1);
+        run(call, "st_distance", (Datum[]){value, point}, 2);
+        run(call, "st_simplify", (Datum[]){value, constant(call, OID_FLOAT8, "1")}, 2);
     } else if (value.type.oid == OID_TEXT) {
         run(call, "metaphone", (Datum[]){value, constant(call, OID_INT4, "255")}, 2);
         run(call, "websearch_to_tsquery", &value, 1);

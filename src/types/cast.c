@@ -13,6 +13,7 @@
 #include "types/io_int.h"
 #include "types/row/composite.h"
 #include "types/scalar/timetz.h"
+#include "types/spatial/geometry.h"
 
 static const CastInfo infos[] = {
 #define CAST_DEF(from, to, context, method, kernel) {from, to, context, method},
@@ -120,6 +121,8 @@ static bool needs_typmod(SqlType from, SqlType to)
     case OID_VARBIT:
     case OID_VECTOR:
     case OID_HALFVEC:
+    case OID_GEOMETRY:
+    case OID_GEOGRAPHY:
     case OID_INTERVAL: return true;
     default: return false;
     }
@@ -173,6 +176,14 @@ static Status apply_typmod(const CastCall *call, uint32_t rows, Vector *v)
                 TRY(embedding_check_typmod(call->ctx, vector_str(v, row), call->target));
         }
         break;
+    case OID_GEOMETRY:
+    case OID_GEOGRAPHY:
+        for (uint32_t row = 0; row < rows; row++) {
+            if (cast_row_valid(v, row))
+                TRY(spatial_apply_typmod(call->ctx, call->scope, call->target,
+                                         (StrView *)v->values + row));
+        }
+        break;
     case OID_TIMETZ:
         for (uint32_t row = 0; row < rows; row++) {
             if (cast_row_valid(v, row))
@@ -215,7 +226,9 @@ static inline bool put_plain_digits(Str text, Vector *out, uint32_t row)
 static Status through_text(const CastCall *call, const Vector *in, uint32_t rows, Vector *out)
 {
     Status st = OK;
-    bool later = needs_typmod(sql_type(OID_INVALID), call->target);
+    /* The input of a geography takes its default SRID from the modifier. */
+    bool later =
+        needs_typmod(sql_type(OID_INVALID), call->target) && call->target.oid != OID_GEOGRAPHY;
     SqlType base = {call->target.oid, later ? -1 : call->target.typmod};
     TypeOutput output = type_output_function(in->type);
     bool is_text = in->type.oid == OID_TEXT;

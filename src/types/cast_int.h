@@ -121,6 +121,7 @@ Status cast_timetz_time(const CastCall *call, const Vector *in, uint32_t rows, V
 Status cast_to_agtype(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_from_agtype(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_array_hstore(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
+Status cast_spatial(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_shape(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 Status cast_cube_earth(const CastCall *call, const Vector *in, uint32_t rows, Vector *out);
 

@@ -13,6 +13,7 @@
 #include "types/public_oid.h"
 #include "types/scalar/lsn.h"
 #include "types/scalar/snapshot.h"
+#include "types/spatial/geometry.h"
 #include "types/xml/xml.h"
 
 const uint8_t phys_size[PHYS_COUNT] = {
@@ -167,6 +168,9 @@ static char *format_scalar(Scope *scope, const TypeInfo *info, int32_t typmod)
     case OID_TIMESTAMP: return scope_printf(scope, "timestamp(%d) without time zone", typmod);
     case OID_TIMESTAMPTZ: return scope_printf(scope, "timestamp(%d) with time zone", typmod);
     case OID_INTERVAL: return format_interval(scope, typmod);
+    case OID_GEOMETRY:
+    case OID_GEOGRAPHY:
+        return scope_printf(scope, "%s%s", info->sql_name, spatial_typmod_text(scope, typmod));
     default: return scope_strdup(scope, info->sql_name);
     }
 }

@@ -28,7 +28,7 @@ def test_no_two_built_ins_share_an_oid(server):
             "WHERE relnamespace = 'pg_catalog'::regnamespace AND relname NOT IN ('pg_roles', 'pg_shadow')")}
         homes = {}
         for catalog in sorted(catalogs - UNSTORED_CATALOGS):
-            for (oid,) in c.rows(f"SELECT oid FROM {catalog}"):
+            for (oid,) in c.rows(f"SELECT oid FROM {catalog} WHERE oid < 16384"):
                 homes.setdefault(int(oid), []).append(catalog)
         shared = {oid: names for oid, names in homes.items()
                   if len(names) > (len(set(names)) if oid in SHARED_OIDS else 1)}

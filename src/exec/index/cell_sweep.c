@@ -173,7 +173,7 @@ static Status measure(const Sweep *s, const Datum *value, double *out)
 
     call.func = s->distance;
     Status st = kernel_apply(&call, s->distance->kernel, (Datum[]){*value, s->operand}, 2, &result);
-    *out = st == OK && !result.is_null ? result.float64 : NAN;
+    *out = st == OK && !result.is_null ? cell_target_distance(&s->target, result.float64) : NAN;
     return st;
 }
 
@@ -240,18 +240,11 @@ done:
 
 // --- the queue ----------------------------------------------------------------------------------
 
-static double distance_to_bounds(const Sweep *s, const CellBounds *bounds)
-{
-    double distance = cell_bounds_distance(bounds, s->target.centre);
-
-    return MAX(distance - s->target.radius, 0);
-}
-
 static double distance_to(const Sweep *s, Cell cell)
 {
     CellBounds bounds = cell_bounds(cell);
 
-    return distance_to_bounds(s, &bounds);
+    return cell_bounds_distance(&bounds, &s->target);
 }
 
 static void enqueue(Sweep *s, Queued item)
@@ -367,7 +360,7 @@ static void enqueue_node(Sweep *s, const Run *run, const CellNode *node)
 
     if (node->high <= run->entries.low || node->low >= run->entries.high)
         return;
-    item.distance = distance_to_bounds(s, &node->bounds);
+    item.distance = cell_bounds_distance(&node->bounds, &s->target);
     if (s->reads && node->has_cell)
         note_cell(s, (Cell){node->position, node->size_class, node->bits}, node->high - node->low);
     s->entries_count++;
@@ -724,7 +717,7 @@ static Status read_operands(Sweep *s)
 
     TRY(eval_compile(s->worker, terms->operand, NULL, &eval));
     st = eval_datum(s->worker, eval, &s->operand);
-    if (st == OK && !s->operand.is_null && cell_target_of(&s->operand, &s->target)) {
+    if (st == OK && !s->operand.is_null && cell_target_of(s->scope, &s->operand, &s->target)) {
         s->operand = datum_copy(s->scope, &s->operand);
         st = eval_count(s->worker->query, terms->nearest->count, false, &count);
     }

@@ -54,7 +54,7 @@ bool index_may_defer(const Index *index)
 
         /* These give a value one or two terms, whose deletion costs no more than a record. */
         if (terms != &scalar_terms && terms != &point_terms && terms != &cell_terms &&
-            terms != &interval_terms)
+            terms != &spatial_terms && terms != &interval_terms)
             return true;
     }
     return false;

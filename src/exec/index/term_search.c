@@ -7,6 +7,7 @@
 #include "base/scratch.h"
 #include "exec/index/key_cursor.h"
 #include "exec/index/prefetch.h"
+#include "exec/index/window_search.h"
 #include "exec/spill.h"
 #include "types/array.h"
 
@@ -26,8 +27,9 @@ typedef struct Postings {
     KeyCursor *cursor; /* of an ordered index; else NULL */
     RelationId relation;
     KeyRange rest;
+    const CellBounds *window; /* of a spatial index: other entries are skipped */
     Candidates found;
-    bool sorted;
+    bool sorted;     /* or else a union above sorts it */
     uint32_t number; /* in Search.lists */
 } Postings;
 
@@ -37,9 +39,10 @@ typedef struct Search {
     FuncCall call;
     Scope *scratch;
     uint64_t limit;
-    uint32_t unfinished;     /* lists, in this round */
-    uint64_t entries;        /* read in all */
-    ARRAY(Postings *) lists; /* of terms, in the order in which they are read */
+    uint32_t unfinished;      /* lists, in this round */
+    uint64_t entries;         /* read in all */
+    int64_t window_keys_left; /* before the windows have found too many rows together */
+    ARRAY(Postings *) lists;  /* of terms, in the order in which they are read */
     Prefetch prefetch;
 } Search;
 
@@ -49,13 +52,15 @@ static void attach(Search *s, const TermPlan *leaf, TermSearch *search)
         attach(s, leaf, search->parts.data[i]);
     if (!search->is_range)
         return;
+    const CellBounds *window = search->source;
     Postings *postings = scope_new(s->call.scope, Postings);
     *postings =
         (Postings){.relation = leaf->index->relation_id,
                    .rest = inverted_key_range(
                        s->call.scope, str_make(&(char){(char)(leaf->column + 1)}, 1), search),
+                   .window = window,
                    .found.overflow = true,
-                   .sorted = str_equal(search->low, search->high),
+                   .sorted = window || str_equal(search->low, search->high),
                    .number = s->lists.count};
     array_push(s->call.scope, &s->lists, postings);
     search->source = postings;
@@ -66,7 +71,11 @@ static Status search_value(Search *s, const TermPlan *leaf, const Datum *value, 
     out->needed = value->is_null;
     if (value->is_null)
         return OK;
-    return index_opclass(leaf->index, leaf->column)->terms->search(&s->call, leaf->op, value, out);
+    const TermOps *terms = index_opclass(leaf->index, leaf->column)->terms;
+
+    if (terms == &spatial_terms)
+        return window_search(s->query, &s->call, leaf, value, out);
+    return terms->search(&s->call, leaf->op, value, out);
 }
 
 static Status search_operand(Search *s, const TermPlan *leaf, TermSearch *out)
@@ -210,6 +219,11 @@ static Status open_list(Search *s, const Postings *p, RawScan **out)
                                p->rest, false, out);
 }
 
+static bool may_read(const Search *s, const Postings *p)
+{
+    return p->window == NULL || s->window_keys_left >= 0;
+}
+
 static Status read_postings(Search *s, Postings *p)
 {
     Status st = OK;
@@ -229,10 +243,14 @@ static Status read_postings(Search *s, Postings *p)
         for (uint32_t i = 0; i < count; i++)
             bytes += values[i].len;
         TRY(scope_alloc_data(s->call.ctx, s->call.scope, bytes, &copy));
-        for (uint32_t i = 0; i < count; copy = (char *)copy + values[i++].len)
+        for (uint32_t i = 0; i < count; copy = (char *)copy + values[i++].len) {
+            if (p->window && !window_admits(p->window, keys[i]))
+                continue;
             array_push(s->call.scope, &p->found.keys, copy_key(copy, values[i]));
+            s->window_keys_left -= p->window != NULL;
+        }
         s->entries += count;
-    } while (count && p->found.keys.count < s->limit);
+    } while (count && p->found.keys.count < s->limit && may_read(s, p));
     p->found.overflow = count > 0;
     if (count) /* the copy's terminator makes it the next possible key */
         p->rest.low =
@@ -314,7 +332,7 @@ static Status evaluate(Search *s, const TermSearch *search, Candidates *out)
     Candidates part;
 
     if (postings) {
-        if (postings->found.overflow && !is_full(s))
+        if (postings->found.overflow && !is_full(s) && may_read(s, postings))
             st = postings->cursor ? read_ordered(s, postings) : read_postings(s, postings);
         *out = postings->found;
         s->unfinished += out->overflow;
@@ -345,6 +363,7 @@ Status term_search_run(Query *query, const Plan *scan, uint32_t limit, Candidate
     Status st = OK;
     Search s = {.query = query,
                 .scan = scan,
+                .window_keys_left = limit,
                 .call =
                     inverted_call(query->ctx, scope_open(query->scope, "candidates"), query->env)};
     TermSearch search = {0};

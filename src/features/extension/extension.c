@@ -76,7 +76,7 @@ static Control control_of(Scope *scope, const ExtensionInfo *info)
                        .schema = info->schema,
                        .superuser = true,
                        .trusted = info->trusted,
-                       .relocatable = !info->preinstalled};
+                       .relocatable = !info->preinstalled && !info->script};
 
     if (info->requires)
         array_push(scope, &control.requires, info->requires);

@@ -4,6 +4,8 @@
 // See extension.h.
 #include "func/extension/extension.h"
 
+#include "func/spatial/spatial.h"
+
 static const ExtensionInfo built_in[] = {
 #define EXTENSION(name_, ...) {.name = (name_), __VA_ARGS__},
 #include "func/extension/extensions.def"

@@ -16,6 +16,7 @@ typedef struct ExtensionInfo {
     const char *schema;
     const char *library;  /* what PostgreSQL calls its shared object, if not by its name */
     const char *requires; /* another extension; may be NULL */
+    const char *script;   /* SQL that makes further members, as the installing role; may be NULL */
 } ExtensionInfo;
 
 /* NULL behind the last one. */

@@ -4,9 +4,11 @@
 // interleaves two fixed-point coordinates, starting with x. See cells.h.
 #include "func/index/cells.h"
 
+#include "func/spatial/spatial.h"
 #include "os/thread.h"
 #include "types/contrib/cube.h"
 #include "types/geometry/shape.h"
+#include "types/spatial/wkb.h"
 
 #include <float.h>
 
@@ -162,13 +164,67 @@ static ALWAYS_INLINE double gap_to(double low, double high, double coordinate)
     return MAX(gap - MARGIN - RELATIVE_MARGIN * (fabs(gap) + fabs(coordinate)), 0);
 }
 
-double cell_bounds_distance(const CellBounds *bounds, Point point)
+static double spherical_gap(const CellBounds *bounds, Point point)
 {
-    double across = gap_to(bounds->low.x, bounds->high.x, point.x);
-    double up = gap_to(bounds->low.y, bounds->high.y, point.y);
-    double square = across * across + up * up;
+    Extent window = {{.x = bounds->low.x - MARGIN, .y = bounds->low.y - MARGIN},
+                     {.x = bounds->high.x + MARGIN, .y = bounds->high.y + MARGIN}};
 
-    return LIKELY(isfinite(square)) ? sqrt(square) : hypot(across, up);
+    return sphere_window_degrees(&window, (Coord){.x = point.x, .y = point.y}) - MARGIN;
+}
+
+double cell_bounds_distance(const CellBounds *bounds, const CellTarget *target)
+{
+    Point point = target->centre;
+    double distance;
+
+    if (target->is_spherical) {
+        distance = spherical_gap(bounds, point);
+    } else {
+        double across = gap_to(bounds->low.x, bounds->high.x, point.x);
+        double up = gap_to(bounds->low.y, bounds->high.y, point.y);
+        double square = across * across + up * up;
+
+        distance = LIKELY(isfinite(square)) ? sqrt(square) : hypot(across, up);
+    }
+    return MAX(distance - target->radius, 0);
+}
+
+double cell_target_distance(const CellTarget *target, double distance)
+{
+    return target->is_spherical ? distance / SPHERE_METRES_PER_DEGREE : distance;
+}
+
+bool cell_meets_window(Cell cell, const CellBounds *window)
+{
+    CellBounds bounds = cell_bounds(cell);
+
+    return bounds.low.x <= window->high.x && bounds.high.x >= window->low.x &&
+           bounds.low.y <= window->high.y && bounds.high.y >= window->low.y;
+}
+
+uint32_t cell_cover_window(const CellBounds *window, uint8_t size_class, Cell *out)
+{
+    double reach = reach_of(size_class) * (1 + RELATIVE_MARGIN);
+    uint64_t x[] = {fixed_point(window->low.x - reach), fixed_point(window->high.x + reach)};
+    uint64_t y[] = {fixed_point(window->low.y - reach), fixed_point(window->high.y + reach)};
+    uint32_t shift = 0, count = 0;
+
+    /* The smallest cells of which three in a row span the window. */
+    while ((x[1] >> shift) - (x[0] >> shift) > 2 || (y[1] >> shift) - (y[0] >> shift) > 2)
+        shift++;
+    for (uint64_t i = 0; i <= (x[1] >> shift) - (x[0] >> shift); i++) {
+        for (uint64_t k = 0; k <= (y[1] >> shift) - (y[0] >> shift); k++) {
+            Cell cell = {spread(((x[0] >> shift) + i) << shift) << 1 |
+                             spread(((y[0] >> shift) + k) << shift),
+                         size_class, (uint8_t)(CELL_BITS - 2 * shift)};
+            uint32_t at = count++;
+
+            for (; at > 0 && out[at - 1].position > cell.position; at--)
+                out[at] = out[at - 1];
+            out[at] = cell;
+        }
+    }
+    return count;
 }
 
 uint32_t cell_cover(const CellTarget *target, double radius, uint8_t size_class,
@@ -177,6 +233,13 @@ uint32_t cell_cover(const CellTarget *target, double radius, uint8_t size_class,
     Point centre = target->centre;
     double extent = radius + target->radius + reach_of(size_class);
 
+    if (target->is_spherical) { /* a degree of longitude is shorter, and they wrap around */
+        double latitude = MIN(fabs(centre.y) + radius + target->radius, 90);
+
+        extent /= cos(latitude * M_PI / 180);
+        if (fabs(centre.x) + extent >= 180)
+            extent = INFINITY;
+    }
     /* Twice what gap_to allows for, so that the rounding here is covered too. */
     extent += 2 * (MARGIN + RELATIVE_MARGIN * (extent + MAX(fabs(centre.x), fabs(centre.y))));
     uint64_t x[] = {fixed_point(centre.x - extent), fixed_point(centre.x + extent)};
@@ -267,19 +330,64 @@ static Status cell_extract(FuncCall *call, const Datum *value, Terms *out)
     return terms_add(call, out, cell_term(cell, false, room));
 }
 
-Oid cell_target_type(Oid type)
+static Box box_of_window(Extent window)
 {
-    return type == OID_CUBE ? OID_CUBE : OID_POINT;
+    return (Box){.low = {window.low.x, window.low.y}, .high = {window.high.x, window.high.y}};
 }
 
-bool cell_target_of(const Datum *operand, CellTarget *out)
+static Status spatial_extract(FuncCall *call, const Datum *value, Terms *out)
 {
+    char room[CELL_TERM_BYTES];
+    Extent window;
+    Status st = spatial_window(call->ctx, call->scope, value, &window);
+
+    if (st != OK || extent_is_empty(&window))
+        return st;
+    Box box = box_of_window(window);
+    Cell cell = cell_at((Point){0, 0}, CELL_SIZE_MAX);
+
+    if (is_finite(box.low) && is_finite(box.high))
+        cell = cell_of_box(box);
+    return terms_add(call, out, cell_term(cell, false, room));
+}
+
+const TermOps spatial_terms = {" ", spatial_extract, NULL};
+
+Oid cell_target_type(Oid type)
+{
+    return type == OID_CUBE || type_is_spatial(type) ? type : OID_POINT;
+}
+
+/* Without memory for a geography's tree, the operand has no place, and the index is not used. */
+static bool find_window(Scope *scope, const Datum *operand, Extent *out)
+{
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    Status st = spatial_window(&ctx, scope, operand, out);
+    ctx_free(&ctx);
+    return st == OK && isfinite((out->high.x - out->low.x) + (out->high.y - out->low.y));
+}
+
+bool cell_target_of(Scope *scope, const Datum *operand, CellTarget *out)
+{
+    bool is_spatial = type_is_spatial(operand->type.oid);
+    Extent window;
     Box box;
 
-    if (!find_bounds(operand, &box))
+    if (is_spatial ? !find_window(scope, operand, &window) : !find_bounds(operand, &box))
         return false;
+    /* Other systems have spheres of other sizes. */
+    if (operand->type.oid == OID_GEOGRAPHY && wkb_header(datum_str(operand)).srid != SRID_WGS84)
+        return false;
+    if (is_spatial)
+        box = box_of_window(window);
+    out->is_spherical = operand->type.oid == OID_GEOGRAPHY;
     out->centre = centre_of(box);
     out->radius = hypot(box.high.x - box.low.x, box.high.y - box.low.y) * (0.5 + RELATIVE_MARGIN);
+    if (out->is_spherical)
+        out->radius =
+            sphere_window_reach_degrees(&window, (Coord){.x = out->centre.x, .y = out->centre.y});
     out->blur = out->radius + RELATIVE_MARGIN * MAX(fabs(out->centre.x), fabs(out->centre.y));
     return isfinite(out->radius);
 }
@@ -289,7 +397,7 @@ bool cell_value_is_beyond(const Datum *value, const CellTarget *target, double r
     Point centre = target->centre;
     Box box;
 
-    if (isinf(radius) || !find_bounds(value, &box))
+    if (isinf(radius) || type_is_spatial(value->type.oid) || !find_bounds(value, &box))
         return false;
     double across = MAX(MAX(box.low.x - centre.x, centre.x - box.high.x), 0);
     double up = MAX(MAX(box.low.y - centre.y, centre.y - box.high.y), 0);

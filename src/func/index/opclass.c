@@ -5,6 +5,7 @@
 #include "func/index/opclass.h"
 
 #include "func/datum_kernel.h"
+#include "func/index/cells.h"
 #include "types/contrib/cube.h"
 #include "types/contrib/embedding.h"
 

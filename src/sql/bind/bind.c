@@ -19,6 +19,7 @@
 #include "sql/parse/parse.h"
 #include "sql/plan/validity.h"
 #include "types/contrib/embedding.h"
+#include "types/spatial/geometry.h"
 
 // --- errors ------------------------------------------------------------------------------------
 
@@ -117,6 +118,8 @@ char *sql_type_format(const BindEnv *env, Scope *scope, SqlType type)
     sql_quote_identifier(&name, object ? object->name : str_from(type_info(oid)->name));
     if (type_is_embedding(oid) && type.typmod >= 0)
         strbuf_printf(&name, "(%d)", type.typmod);
+    if (type_is_spatial(oid))
+        strbuf_append_c(&name, spatial_typmod_text(scope, type.typmod));
     if (oid != type.oid)
         strbuf_append_c(&name, "[]");
     char *text = scope_strndup(scope, name.ptr, name.len);

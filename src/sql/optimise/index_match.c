@@ -6,6 +6,8 @@
 
 #include "catalog/property/stale.h"
 #include "catalog/types/collation.h"
+#include "func/index/cells.h"
+#include "func/spatial/spatial.h"
 #include "sql/optimise/index_edition.h"
 #include "sql/optimise/paths/paths.h"
 #include "sql/parse/parse.h"
@@ -222,33 +224,59 @@ static bool is_integer(Oid type)
     return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
 }
 
-static TermPlan *match_operator(TermMatch *m, const Indexed *indexed, const Expr *call, int side)
+/* NULL unless the operand can be computed before the scan. */
+static TermPlan *new_leaf(TermMatch *m, const Indexed *indexed, const char *op, const Expr *operand)
 {
     Scope *scope = m->o->scope;
+    IdSet used = idset_of_expr(scope, operand);
+
+    if (idset_overlaps(&used, &m->own) || expr_is_volatile(operand))
+        return NULL;
+    TermPlan *leaf = scope_new(scope, TermPlan);
+    *leaf = (TermPlan){.index = indexed->index,
+                       .column = indexed->column,
+                       .op = op,
+                       .operand = expr_copy(scope, operand),
+                       .may_fail = !idset_empty(&used) || expr_has_subquery(operand)};
+    m->is_joined |= !idset_empty(&used);
+    return leaf;
+}
+
+static TermPlan *match_operator(TermMatch *m, const Indexed *indexed, const Expr *call, int side)
+{
     const OperatorInfo *op = call->func.op;
     const char *name = side == 0 ? op->name : op->commutator;
-    const Expr *operand = call->args[!side];
 
     if (name == NULL || op->oid >= OID_USER_MIN ||
         (call->kind == EXPR_ANY && (side == 1 || call->func.all)) ||
         !expr_equal(uncast(call->args[side]), uncast(indexed->expr)))
         return NULL;
     const OpClass *opclass = index_opclass(indexed->index, indexed->column);
-    IdSet used = idset_of_expr(scope, operand);
-    if (!opclass_searches(opclass, name) || idset_overlaps(&used, &m->own) ||
-        expr_is_volatile(operand) ||
+    if (!opclass_searches(opclass, name) ||
         (opclass->terms == &scalar_terms && op->left != op->right &&
          !(is_integer(op->left) && is_integer(op->right))))
         return NULL;
-    TermPlan *leaf = scope_new(scope, TermPlan);
-    *leaf = (TermPlan){.index = indexed->index,
-                       .column = indexed->column,
-                       .op = name,
-                       .operand = expr_copy(scope, operand),
-                       .is_array = call->kind == EXPR_ANY,
-                       .may_fail = !idset_empty(&used) || expr_has_subquery(operand)};
-    m->is_joined |= !idset_empty(&used);
+    TermPlan *leaf = new_leaf(m, indexed, name, call->args[!side]);
+    if (leaf)
+        leaf->is_array = call->kind == EXPR_ANY;
     return leaf;
+}
+
+/* All spatial predicates search for the values that overlap the operand's window. */
+static TermPlan *match_spatial(TermMatch *m, const Indexed *indexed, const Expr *call, int side)
+{
+    Expr *operand = call->args[!side];
+
+    if (index_opclass(indexed->index, indexed->column)->terms != &spatial_terms ||
+        !index_exprs_match(call->args[side], indexed->expr))
+        return NULL;
+    if (spatial_search_of(call->func.info) == SPATIAL_SEARCH_RADIUS) {
+        operand = expr_new(m->o->scope, EXPR_FUNC, sql_type(OID_BOX2D), 2);
+        operand->func.info = spatial_window_func(indexed->expr->type.oid);
+        operand->args[0] = call->args[!side];
+        operand->args[1] = call->args[2];
+    }
+    return new_leaf(m, indexed, "&&", operand);
 }
 
 /* The cheapest bounds for an arm of an OR; NULL if no ordered key serves it. */
@@ -281,8 +309,11 @@ static TermPlan *match(TermMatch *m, const Expr *condition)
     Optimiser *o = m->o;
     TermPlan *part = NULL;
 
-    if ((condition->kind == EXPR_FUNC || condition->kind == EXPR_ANY) && condition->func.op &&
-        condition->args_count == 2) {
+    if (condition->kind == EXPR_FUNC && spatial_search_of(condition->func.info)) {
+        for (uint32_t i = 0; i < 2 * m->indexed.count && part == NULL; i++)
+            part = match_spatial(m, &m->indexed.data[i / 2], condition, i % 2);
+    } else if ((condition->kind == EXPR_FUNC || condition->kind == EXPR_ANY) &&
+               condition->func.op && condition->args_count == 2) {
         for (uint32_t i = 0; i < 2 * m->indexed.count && part == NULL; i++)
             part = match_operator(m, &m->indexed.data[i / 2], condition, i % 2);
     }

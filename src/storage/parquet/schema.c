@@ -7,6 +7,7 @@
 #include "storage/parquet/parquet_int.h"
 #include "types/contrib/embedding.h"
 #include "types/ops.h"
+#include "types/spatial/geometry.h"
 #include "types/xml/xml.h"
 
 static const uint32_t widths[] = {
@@ -399,6 +400,8 @@ static bool typmod_holds(SqlType type)
     case OID_VECTOR:
     case OID_HALFVEC:
     case OID_VARBIT: return type.typmod > 0;
+    case OID_GEOMETRY:
+    case OID_GEOGRAPHY: return type.typmod >= 0;
     default: return type.oid == OID_INTERVAL;
     }
 }

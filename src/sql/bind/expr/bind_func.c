@@ -565,6 +565,27 @@ static const AstFuncCall *without_void_params(Binder *b, const AstFuncCall *ast)
     return call;
 }
 
+/* An extension's aggregate, such as st_union, may share its name with functions of an array or of
+   more arguments. *out stays NULL unless the call is one of those. */
+static Status bind_aggregate_namesake(Binder *b, Level *level, const AstFuncCall *ast,
+                                      const AggInfo *agg, Expr **out)
+{
+    Status st = OK;
+    uint64_t before = b->nodes_bound;
+    uint32_t functions;
+    CallSite site;
+
+    func_overloads(ast->name.name, &functions);
+    if (functions == 0 || agg->extension == NULL || ast->within_group || ast->args.count == 0)
+        return OK;
+    TRY(bind_call_site(b, level, ast, &site));
+    if (site.args_count == agg->args_count && !type_is_array(type_info(site.args[0]->type.oid)))
+        return bind_count_repeated(b, b->nodes_bound - before, site.location);
+    TRY(bind_built_in_call(b, level, ast, site.args, out));
+done:
+    return st;
+}
+
 Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **out)
 {
     Status st = OK;
@@ -600,8 +621,10 @@ Status bind_func_call(Binder *b, Level *level, const AstFuncCall *ast, Expr **ou
         bind_trace_extension(b, aggs[0]->extension, call.location);
     if (ast->over && aggs_count + windows_count > 0 && built_in)
         return bind_window_call(b, level, ast, aggs_count > 0, out);
-    if (aggs_count > 0 && built_in)
-        return bind_aggregate(b, level, ast, out);
+    if (aggs_count > 0 && built_in) {
+        TRY(bind_aggregate_namesake(b, level, ast, aggs[0], out));
+        return *out ? OK : bind_aggregate(b, level, ast, out);
+    }
     if (ast->within_group)
         return bind_hypothetical(b, level, ast, out);
     TRY(check_window(b, ast));

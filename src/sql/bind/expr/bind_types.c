@@ -10,6 +10,7 @@
 #include "sql/bind/routine/routine_int.h"
 #include "sql/stored/stored.h"
 #include "types/blanks.h"
+#include "types/spatial/geometry.h"
 
 #include <stdlib.h>
 
@@ -29,6 +30,23 @@ static Status unknown_type(Binder *b, const AstTypeName *ast)
     return bind_at(b, ast->node.location, st);
 }
 
+/* geometry(Point, 4326): a name or a string, and optionally an integer. */
+static Status bind_spatial_typmod(Binder *b, const AstList *mods, Oid oid, int32_t *out)
+{
+    const AstColumnRef *word = (const AstColumnRef *)mods->items[0];
+    const AstConst *first = (const AstConst *)mods->items[0];
+    const AstConst *last = (const AstConst *)mods->items[mods->count - 1];
+    bool is_word = ast_is(&word->node, AST_COLUMN_REF) && word->path.count == 1 && !word->star;
+    bool is_string = ast_is(&first->node, AST_CONST) && first->kind == AST_CONST_STRING;
+    bool has_srid =
+        mods->count == 2 && ast_is(&last->node, AST_CONST) && last->kind == AST_CONST_INT;
+
+    if (!(is_word || is_string) || mods->count != 1u + has_srid)
+        return error_raise(b->ctx, E_INVALID_PARAMETER_VALUE, "invalid type modifier");
+    return spatial_make_typmod(b->ctx, oid, is_word ? word->path.items[0] : first->text,
+                               has_srid ? last->integer : SRID_UNKNOWN, out);
+}
+
 static Status bind_typmods(Binder *b, const AstTypeName *ast, Oid oid, int32_t *out)
 {
     Status st = OK;
@@ -37,6 +55,8 @@ static Status bind_typmods(Binder *b, const AstTypeName *ast, Oid oid, int32_t *
     *out = -1;
     if (ast->typmods.count == 0)
         goto done;
+    if (type_is_spatial(oid))
+        return bind_at(b, ast->node.location, bind_spatial_typmod(b, &ast->typmods, oid, out));
     if (ast->typmods.count > ARRAY_COUNT(mods))
         BIND_FAIL(b, ast->node.location, E_INVALID_PARAMETER_VALUE, "invalid type modifier");
     for (uint32_t i = 0; i < ast->typmods.count; i++) {

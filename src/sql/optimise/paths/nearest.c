@@ -38,7 +38,9 @@ typedef struct Wanted {
 
 static bool holds_cells(const Index *index, uint32_t column)
 {
-    return index_is_inverted(index) && index_opclass(index, column)->terms == &cell_terms;
+    const TermOps *terms = index_is_inverted(index) ? index_opclass(index, column)->terms : NULL;
+
+    return terms == &cell_terms || terms == &spatial_terms;
 }
 
 static bool serves_distances(const Index *index)
