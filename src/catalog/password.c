@@ -86,7 +86,7 @@ done:
     return st;
 }
 
-static bool is_md5(Str text)
+bool password_is_md5(Str text)
 {
     if (text.len != 35 || memcmp(text.ptr, "md5", 3) != 0)
         return false;
@@ -97,17 +97,34 @@ static bool is_md5(Str text)
     return true;
 }
 
+Status password_md5_answer(Ctx *ctx, Scope *scope, Str verifier,
+                           const char salt[PASSWORD_MD5_SALT_BYTES], Str *out)
+{
+    Status st = OK;
+    uint8_t digest[DIGEST_BYTES_MAX];
+    size_t length;
+    StrBuf text = {0};
+
+    ASSERT(password_is_md5(verifier));
+    strbuf_append(&text, verifier.ptr + strlen("md5"), verifier.len - strlen("md5"));
+    strbuf_append(&text, salt, PASSWORD_MD5_SALT_BYTES);
+    TRY(crypto_digest(ctx, DIGEST_MD5, strbuf_str(&text), digest, &length));
+    strbuf_clear(&text);
+    strbuf_append_c(&text, "md5");
+    for (size_t i = 0; i < length; i++)
+        strbuf_printf(&text, "%02x", digest[i]);
+    *out = str_copy(scope, strbuf_str(&text));
+done:
+    strbuf_free(&text);
+    return st;
+}
+
 Status password_accept(Ctx *ctx, Scope *scope, Str text, Str *out)
 {
     ScramSecret secret;
 
     *out = text;
-    if (text.len == 0 || password_parse(scope, text, &secret))
+    if (text.len == 0 || password_parse(scope, text, &secret) || password_is_md5(text))
         return OK;
-    if (is_md5(text)) {
-        error_raise(ctx, E_FEATURE_NOT_SUPPORTED, "passwords encrypted with MD5 are not supported");
-        error_hint(ctx, "Give the password itself, or a SCRAM-SHA-256 verifier.");
-        return E_FEATURE_NOT_SUPPORTED;
-    }
     return password_make(ctx, scope, text, out);
 }

@@ -15,6 +15,7 @@
 #include "catalog/postgres18/shapes.h"
 #include "catalog/property/origins.h"
 #include "catalog/routine/routine.h"
+#include "catalog/rule/rule.h"
 #include "catalog/stream/publication.h"
 #include "catalog/types/domain.h"
 #include "catalog/types/operator_family.h"
@@ -553,10 +554,23 @@ done:
     return st;
 }
 
+static void write_table_rule(RowWriter *w, const Rule *rule)
+{
+    writer_int(w, rule->head.object.oid);
+    writer_int(w, rule->head.parent);
+    writer_text(writer_override(w, "rulename"), rule->head.object.name);
+    writer_text(writer_override(w, "ev_type"), str_make(&rule->event, 1));
+    writer_end(w);
+}
+
 static bool write_rule(void *arg, const Object *object)
 {
     RowWriter *w = ((ViewWalk *)arg)->writer;
+    ClassObjects rules =
+        catalog_parts(writer_catalog(w), writer_scope(w), OBJECT_REWRITE_RULE, object->oid);
 
+    for (uint32_t i = 0; i < rules.count; i++)
+        write_table_rule(w, (const Rule *)rules.data[i]);
     if (query_of(object) == NULL)
         return true;
     const char *action =
@@ -574,6 +588,14 @@ static bool write_rule(void *arg, const Object *object)
 
 Status view_pg_rewrite(Ctx *ctx, RowWriter *writer, const Catalog *catalog)
 {
+    const SystemViewScan *scan = writer_scan(writer);
+    const Object *wanted =
+        scan->key && scan->key_at == 0 ? catalog_by_oid(catalog, (Oid)scan->key->int64) : NULL;
+
+    if (wanted && wanted->kind == OBJECT_REWRITE_RULE) {
+        write_table_rule(writer, (const Rule *)wanted);
+        return OK;
+    }
     Status st = walk(ctx, writer, catalog, OBJECT_VIEW, write_rule);
 
     return st == OK ? walk(ctx, writer, catalog, OBJECT_TABLE, write_rule) : st;

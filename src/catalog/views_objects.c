@@ -16,6 +16,7 @@
 #include "catalog/property/property.h"
 #include "catalog/retention/policy.h"
 #include "catalog/routine/views.h"
+#include "catalog/rule/rule.h"
 #include "catalog/security/policy.h"
 #include "catalog/table_layout.h"
 #include "catalog/types/collation.h"
@@ -194,7 +195,8 @@ static void write_class_row(const ViewWalk *walk, const ClassRow *row)
     writer_text(w, (Str){&row->kind, 1});
     writer_int(w, row->columns);
     writer_int(w, row->checks);
-    writer_bool(w, row->kind == 'v' || row->kind == 'm'); /* its query is a rule */
+    writer_bool(w, row->kind == 'v' || row->kind == 'm' || /* its query is a rule */
+                       catalog_rule(walk->catalog, writer_scope(w), row->object->oid, 0));
     writer_bool(
         w,
         row->has_triggers ||

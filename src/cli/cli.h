@@ -34,6 +34,9 @@ int gateway_main(int argc, char **argv);
    is left in argv[1..*argc]. */
 Status cli_settings(Ctx *ctx, Settings *settings, const char *const *aliases, int *argc,
                     char **argv);
+/* The same without the config file. */
+Status cli_override_settings(Ctx *ctx, Settings *settings, const char *const *aliases, int *argc,
+                             char **argv);
 /* The flags that cli_settings knows, one line each, from the table of settings. */
 void cli_print_settings(void);
 /* The manual page, as troff, on standard output. */

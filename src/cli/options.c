@@ -220,8 +220,15 @@ Status cli_settings(Ctx *ctx, Settings *settings, const char *const *aliases, in
             TRY(read_file(ctx, settings, value.ptr));
         }
     }
-    TRY(read_environment(ctx, settings));
-    TRY(read_flags(ctx, settings, aliases, argc, argv));
+    TRY(cli_override_settings(ctx, settings, aliases, argc, argv));
 done:
     return st;
+}
+
+Status cli_override_settings(Ctx *ctx, Settings *settings, const char *const *aliases, int *argc,
+                             char **argv)
+{
+    Status st = read_environment(ctx, settings);
+
+    return st == OK ? read_flags(ctx, settings, aliases, argc, argv) : st;
 }

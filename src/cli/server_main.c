@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "http/http.h"
 #include "server/server.h"
+#include "session/system/stored_settings.h"
 #include "storage/export/role.h"
 
 #include <signal.h>
@@ -60,20 +61,33 @@ done:
     return st;
 }
 
+/* Reading the arguments moves their pointers. */
+static char **copy_arguments(Scope *scope, const Command *command, int *argc)
+{
+    char **argv = scope_new_array(scope, char *, (size_t)command->argc + 1);
+
+    *argc = command->argc;
+    for (int i = 0; i < command->argc; i++)
+        argv[i] = command->argv[i];
+    return argv;
+}
+
+/* The values of ALTER SYSTEM override the config file, but not the environment and the flags. */
 static Status read_settings(Ctx *ctx, Command *command, Settings *settings)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "command line");
-    char **argv = scope_new_array(scope, char *, (size_t)command->argc + 1);
-    int argc = command->argc;
+    int argc;
+    char **argv = copy_arguments(scope, command, &argc);
 
-    for (int i = 0; i < argc; i++) /* reading moves the pointers */
-        argv[i] = command->argv[i];
     TRY(cli_settings(ctx, settings, aliases, &argc, argv));
     if (argc > 1)
         FAIL(ctx, E_CONFIG_FILE, "unexpected argument \"%s\"", argv[1]);
     if (settings_string(settings, SETTING_DATA_DIRECTORY).len == 0)
         FAIL(ctx, E_CONFIG_FILE, "where is the data? Give --data DIR");
+    TRY(stored_settings_load(ctx, settings));
+    argv = copy_arguments(scope, command, &argc);
+    TRY(cli_override_settings(ctx, settings, aliases, &argc, argv));
     TRY(find_archive(ctx, scope, command, settings));
 done:
     scope_close(scope);

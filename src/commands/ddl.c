@@ -22,6 +22,7 @@
 #include "commands/retention/retention_ddl.h"
 #include "commands/routine/cast_users.h"
 #include "commands/routine/routine_ddl.h"
+#include "commands/rule/rule_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/revalidate.h"
 #include "commands/stored/stored.h"

@@ -3,6 +3,7 @@
 // RENAME of everything, SET SCHEMA, OWNER TO of what is no relation. Texts in the catalog follow a
 // column's new name; views do not care (ViewSource). One thread.
 #include "catalog/partition/inheritance.h"
+#include "catalog/password.h"
 #include "catalog/routine/routine.h"
 #include "commands/acl/privilege.h"
 #include "commands/analyze/statistics_ddl.h"
@@ -11,6 +12,7 @@
 #include "commands/external/foreign_table.h"
 #include "commands/external/script.h"
 #include "commands/partition/partition_ddl.h"
+#include "commands/security/authentication.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/table/alter_int.h"
 #include "commands/table/foreign_key.h"
@@ -365,7 +367,16 @@ static Status rename_role(Ddl *d, const AstRename *ast)
         FAIL(d->ctx, E_RESERVED_NAME, "role name \"%.*s\" is reserved", STR_ARGS(ast->new_name));
     if (catalog_role(d->catalog, ast->new_name))
         FAIL(d->ctx, E_DUPLICATE_OBJECT, "role \"%.*s\" already exists", STR_ARGS(ast->new_name));
-    TRY(put_name(d, &role->object, ast->new_name));
+    if (!password_is_md5(role->password))
+        return put_name(d, &role->object, ast->new_name);
+    Role changed = *role;
+
+    changed.object.name = ast->new_name;
+    changed.password = (Str){0}; /* the old name is a part of its digest */
+    TRY(ddl_keep_passwords_required(d, role, &changed));
+    ddl_notice(d, "00000", "MD5 password cleared because of role rename");
+    ddl_permit(d, role->object.oid);
+    TRY(catalog_put(d->ctx, d->catalog, &changed.object));
 done:
     return st;
 }

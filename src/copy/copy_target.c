@@ -3,28 +3,30 @@
 // Looks names up in the catalog. Privileges are checked later, when the statement that
 // COPY makes from them is planned. See copy_target.h.
 #include "copy/copy_target.h"
+#include "catalog/external/external.h"
 #include "catalog/partition/partition.h"
 #include "catalog/routine/routine.h"
 #include "func/quote.h"
 
-/* The columns of a view whose trigger takes inserted rows, as a table; NULL for other relations. */
+/* The columns of a view whose trigger takes inserted rows, or of a writable foreign table, as a
+   table; NULL for other relations. */
 static const Table *trigger_target(Scope *scope, const Catalog *catalog, const Object *object)
 {
     const uint32_t wanted = TRIGGER_INSTEAD | TRIGGER_INSERT;
     ClassObjects triggers = catalog_parts(catalog, scope, OBJECT_TRIGGER, object->oid);
+    bool takes_rows = foreign_table_is_writable(catalog, object);
 
-    for (uint32_t i = 0; i < triggers.count; i++) {
-        if ((((const Trigger *)triggers.data[i])->type & wanted) != wanted)
-            continue;
-        const View *view = (const View *)object;
-        Table *table = scope_new(scope, Table);
+    for (uint32_t i = 0; i < triggers.count; i++)
+        takes_rows |= (((const Trigger *)triggers.data[i])->type & wanted) == wanted;
+    if (!takes_rows)
+        return NULL;
+    const View *view = (const View *)object;
+    Table *table = scope_new(scope, Table);
 
-        catalog_pin(catalog, scope);
-        *table = (Table){
-            .object = *object, .columns = view->columns, .columns_count = view->columns_count};
-        return table;
-    }
-    return NULL;
+    catalog_pin(catalog, scope);
+    *table =
+        (Table){.object = *object, .columns = view->columns, .columns_count = view->columns_count};
+    return table;
 }
 
 Status copy_find_table(Ctx *ctx, Scope *scope, const Catalog *catalog, const Object *object,

@@ -24,7 +24,7 @@
     X(getResult) X(resultStatus) X(resultErrorField) X(nfields) X(fname) X(ftype) X(fmod)         \
     X(getCopyData) X(freemem) X(setnonblocking) X(flush) X(ntuples) X(getvalue) X(putCopyData)    \
     X(serverVersion) X(sendQueryParams) X(getlength) X(conninfo) X(conninfoFree) X(host) \
-    X(port) X(hostaddr) X(conninfoParse) X(getisnull) X(transactionStatus)
+    X(port) X(hostaddr) X(conninfoParse) X(getisnull) X(transactionStatus) X(cmdStatus)
 // clang-format on
 
 static struct {
@@ -68,6 +68,25 @@ Status connection_check_info(Ctx *ctx, Scope *scope, Str info)
         return error_raise(ctx, E_SYNTAX, "invalid connection string syntax");
     pq.conninfoFree(options);
     return OK;
+}
+
+/* Empty if it has no value. */
+static const char *option(const PQconninfoOption *options, const char *keyword)
+{
+    while (options->keyword && strcmp(options->keyword, keyword) != 0)
+        options++;
+    return options->val ? options->val : "";
+}
+
+bool connection_info_has_password(Scope *scope, Str info)
+{
+    PQconninfoOption *options =
+        has_library() ? pq.conninfoParse(str_to_c(scope, info), NULL) : NULL;
+    bool has_password = options && *option(options, "password");
+
+    if (options)
+        pq.conninfoFree(options);
+    return has_password;
 }
 
 static Status lost(Ctx *ctx, const Connection *self)
@@ -126,6 +145,23 @@ static Status remote_error(Ctx *ctx, Connection *self)
     error_raise(ctx, st, "%s", message);
     error_where(ctx, "remote SQL command: %s", self->sql);
     return st;
+}
+
+void connection_complete_error(Ctx *ctx, const Connection *self)
+{
+    const char *state = pq.resultErrorField(self->result, PG_DIAG_SQLSTATE);
+    const char *detail = pq.resultErrorField(self->result, PG_DIAG_MESSAGE_DETAIL);
+    const char *hint = pq.resultErrorField(self->result, PG_DIAG_MESSAGE_HINT);
+
+    if (!connection_is_ready(self) || state == NULL ||
+        strlen(state) != sizeof ctx->error.sqlstate - 1)
+        return;
+    memcpy(ctx->error.sqlstate, state, sizeof ctx->error.sqlstate);
+    if (detail)
+        error_detail(ctx, "%s", detail);
+    if (hint)
+        error_hint(ctx, "%s", hint);
+    error_object(ctx, NULL, NULL, NULL, pq.resultErrorField(self->result, PG_DIAG_CONSTRAINT_NAME));
 }
 
 /* libpq takes no further command before it has returned the end of this one. */
@@ -232,14 +268,6 @@ static const char *setup_sql(Scope *scope, Str region)
 }
 
 /* --- connecting ------------------------------------------------------------------------------ */
-
-/* Of the options in effect, which include those of the environment and of a service file. */
-static const char *option(const PQconninfoOption *options, const char *keyword)
-{
-    while (options->keyword && strcmp(options->keyword, keyword) != 0)
-        options++;
-    return options->val ? options->val : "";
-}
 
 static Str list_item(const char *list, size_t index)
 {
@@ -460,6 +488,18 @@ const char *connection_value(const Connection *self, uint32_t row, uint32_t colu
 bool connection_is_null(const Connection *self, uint32_t row, uint32_t column)
 {
     return pq.getisnull(self->result, (int)row, (int)column);
+}
+
+const char *connection_tag(const Connection *self)
+{
+    const char *tag = pq.cmdStatus(self->result);
+
+    return tag ? tag : "";
+}
+
+bool connection_in_transaction(const Connection *self)
+{
+    return pq.transactionStatus(self->conn) != PQTRANS_IDLE;
 }
 
 bool connection_is_ready(const Connection *self)

@@ -29,9 +29,13 @@ void connection_require_tls(const char *ca_file);
 /* 42601 if `info` is no connection string. The error does not quote it, as it may hold a password.
  */
 Status connection_check_info(Ctx *ctx, Scope *scope, Str info);
+bool connection_info_has_password(Scope *scope, Str info);
 Status connection_open(Ctx *ctx, Scope *scope, const ConnectionOptions *options, Connection **out);
 /* Keeps the last result. `sql` must stay while the rows of a COPY are read. */
 Status connection_execute(Ctx *ctx, Connection *self, const char *sql);
+/* After that has failed: shows the client the remote SQLSTATE, detail and hint, whatever they are.
+   The status stays, so this session does not take the error for its own. */
+void connection_complete_error(Ctx *ctx, const Connection *self);
 /* A query from one bytea to another, which is valid until the next. */
 Status connection_call(Ctx *ctx, Connection *self, const char *sql, Str argument, Str *out);
 int connection_server_version(const Connection *self);
@@ -41,6 +45,8 @@ Str connection_column(const Connection *self, uint32_t column, SqlType *type);
 /* Empty for NULL, and outside the result. */
 const char *connection_value(const Connection *self, uint32_t row, uint32_t column);
 bool connection_is_null(const Connection *self, uint32_t row, uint32_t column);
+const char *connection_tag(const Connection *self);
+bool connection_in_transaction(const Connection *self);
 /* False if the connection is lost, or a cancelled command is still running. */
 bool connection_is_ready(const Connection *self);
 /* The next CopyData, valid until the next call; empty if none comes by the deadline. STATUS_ENOUGH

@@ -34,7 +34,8 @@ typedef struct ForeignSource {
     ARRAY(ForeignOption) options; /* the last one of a name counts */
     ARRAY(ForeignColumn) columns; /* detected if none are declared */
     bool needs_password;          /* the remote server must not rely on this process's identity */
-    bool wants_collations;        /* of the columns that are detected */
+    bool has_row_ids;      /* the last column identifies the row on the remote server (write.h) */
+    bool wants_collations; /* of the columns that are detected */
     const SessionInfo *session;
     struct File *upload; /* read_parquet reads this, and the one location only names it */
     /* Set by foreign_describe. */

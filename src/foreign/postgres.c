@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // read_postgres: a table of another PostgreSQL or dbaspot server. A scan is a cursor (remote.h)
-// over a query with the wanted columns and the bounds.
+// over a query with the wanted columns and the bounds. Also the commands of write.h.
 #include "foreign/foreign.h"
 #include "foreign/remote.h"
+#include "foreign/write.h"
 
 #define ROWS_ESTIMATE 100000
 
@@ -142,9 +143,15 @@ static Status start(Ctx *ctx, Scope *scope, ForeignScan *scan)
     TRY(remote_init(ctx, scope, scan->source, r));
     scan->io.interval_style = INTERVAL_STYLE_POSTGRES;
     strbuf_append_c(&r->sql, scan->columns_count ? "SELECT " : "SELECT 1");
-    for (uint32_t i = 0; i < scan->columns_count; i++)
-        connection_append_quoted(&r->sql, i ? ", " : "",
-                                 scan->source->columns.data[scan->column_at[i]].name, '"');
+    for (uint32_t i = 0; i < scan->columns_count; i++) {
+        const ForeignSource *source = scan->source;
+
+        if (source->has_row_ids && scan->column_at[i] + 1 == source->columns.count)
+            strbuf_printf(&r->sql, "%s" FOREIGN_ROW_ID_SQL, i ? ", " : "");
+        else
+            connection_append_quoted(&r->sql, i ? ", " : "",
+                                     source->columns.data[scan->column_at[i]].name, '"');
+    }
     append_table(r, " FROM ", &r->sql);
     strbuf_append_c(&r->sql, " WHERE true");
     for (uint32_t i = 0; i < scan->bounds.count; i++)
@@ -181,3 +188,112 @@ const ForeignReader postgres_reader = {
     .start = start,
     .next = next,
 };
+
+// --- writing ------------------------------------------------------------------------------------
+
+/* In the formats that every server reads alike. */
+static void append_value(Remote *r, const char *before, const Datum *value, TypeIoContext io)
+{
+    if (value->is_null) {
+        strbuf_printf(&r->sql, "%sNULL", before);
+        return;
+    }
+    io.date_style = DATE_STYLE_ISO;
+    io.interval_style = INTERVAL_STYLE_POSTGRES;
+    io.float_shorter = 0;
+    strbuf_clear(&r->value);
+    type_output_datum(&r->value, value, &io);
+    connection_append_quoted(&r->sql, before, strbuf_str(&r->value), '\'');
+}
+
+static void append_columns(Remote *r, const char *before)
+{
+    for (uint32_t i = 0; i < r->source->columns.count; i++)
+        connection_append_quoted(&r->sql, i ? ", " : before, r->source->columns.data[i].name, '"');
+}
+
+static void append_insert(Remote *r, const ForeignChange *change)
+{
+    append_table(r, "INSERT INTO ", &r->sql);
+    append_columns(r, " (");
+    for (uint32_t i = 0; i < r->source->columns.count; i++)
+        append_value(r, i ? ", " : ") VALUES (", &change->values[i], *change->io);
+    strbuf_append_c(&r->sql, r->source->columns.count ? ")" : " DEFAULT VALUES");
+}
+
+static void append_update(Remote *r, const ForeignChange *change)
+{
+    const char *before = " SET ";
+
+    append_table(r, "UPDATE ", &r->sql);
+    for (uint32_t i = 0; i < r->source->columns.count; i++) {
+        if (!change->assigned[i])
+            continue;
+        connection_append_quoted(&r->sql, before, r->source->columns.data[i].name, '"');
+        append_value(r, " = ", &change->values[i], *change->io);
+        before = ", ";
+    }
+}
+
+static Status append_row_id(Ctx *ctx, Remote *r, Str id)
+{
+    const char *colon = id.len ? memchr(id.ptr, ':', id.len) : NULL;
+
+    if (colon == NULL)
+        return error_raise(ctx, E_PROTOCOL_VIOLATION, "the remote server sent a malformed row");
+    size_t table_bytes = (size_t)(colon - id.ptr);
+
+    connection_append_quoted(&r->sql, " WHERE tableoid = ", str_make(id.ptr, table_bytes), '\'');
+    connection_append_quoted(&r->sql, " AND ctid = ", str_make(colon + 1, id.len - table_bytes - 1),
+                             '\'');
+    return OK;
+}
+
+static Status read_stored(Ctx *ctx, Scope *scope, const ForeignSource *source, const Str *row,
+                          ForeignChange *change)
+{
+    Status st = OK;
+    TypeIoContext io = *change->io;
+
+    io.interval_style = INTERVAL_STYLE_POSTGRES;
+    for (uint32_t i = 0; i < source->columns.count; i++) {
+        SqlType type = source->columns.data[i].type;
+
+        change->stored[i] = datum_null(type);
+        TRY(type_check_utf8(ctx, row[i]));
+        if (row[i].ptr)
+            TRY(type_input(ctx, scope, type, row[i], &io, &change->stored[i]));
+    }
+done:
+    return st;
+}
+
+Status foreign_write(Ctx *ctx, Scope *scope, const SessionInfo *session,
+                     const ForeignTarget *target, ForeignChange *change)
+{
+    Status st = OK;
+    Remote *r = scope_new(scope, Remote);
+    uint32_t returned = change->stored ? target->source.columns.count : 0;
+    const Str *row;
+
+    TRY(remote_init(ctx, scope, &target->source, r));
+    r->options.session = session;
+    if (change->values == NULL)
+        append_table(r, "DELETE FROM ", &r->sql);
+    else if (change->assigned)
+        append_update(r, change);
+    else
+        append_insert(r, change);
+    if (change->values == NULL || change->assigned)
+        TRY(append_row_id(ctx, r, change->row_id));
+    if (returned)
+        append_columns(r, " RETURNING ");
+    else
+        strbuf_append_c(&r->sql, " RETURNING 1");
+    TRY(remote_write(ctx, scope, &r->options, strbuf_c(&r->sql), returned, &row));
+    change->is_done = row != NULL;
+    if (row && returned)
+        TRY(read_stored(ctx, scope, &target->source, row, change));
+done:
+    return st;
+}

@@ -2,7 +2,8 @@
 //
 // Cursors take turns on a shared connection: each fetches a block of rows and copies it. Every
 // command runs behind a savepoint, so the snapshot and the other cursors survive a remote error
-// that the local transaction recovers from. See remote.h.
+// that the local transaction recovers from. Local savepoints get remote ones before a write. See
+// remote.h.
 #include "foreign/remote.h"
 
 #include "os/thread.h"
@@ -12,7 +13,7 @@
 #define FETCH_ROWS_FIRST 100
 #define FETCH_ROWS_MAX   20000
 #define FETCH_BYTES      ((size_t)2 << 20)
-#define BEGIN_SQL        "START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY; "
+#define BEGIN_SQL        "START TRANSACTION ISOLATION LEVEL REPEATABLE READ; "
 
 typedef struct RemoteTransaction {
     struct RemoteTransaction *next;
@@ -22,15 +23,21 @@ typedef struct RemoteTransaction {
     _Atomic uint32_t references;
     Mutex mutex;            /* guards the scope and the fields below */
     Connection *connection; /* NULL: not connected yet */
-    bool has_begun, has_failed;
+    bool has_begun, has_written;
+    bool has_guard, has_failed; /* the savepoint of the last command exists; that command failed */
+    uint32_t depth;             /* local savepoints that the server has too */
     uint64_t cursors_count;
-    StrBuf closes; /* CLOSE commands, which go out with the next command */
+    uint64_t undone_count; /* the cursors up to this one may have ended with a savepoint */
+    StrBuf pending;        /* commands that go out with the next one */
     StrBuf sql;
 } RemoteTransaction;
 
 struct RemoteTransactions {
     Mutex mutex;
     RemoteTransaction *first;
+    uint32_t depth; /* of local savepoints */
+    uint64_t effects;
+    bool has_writes;
 };
 
 struct RemoteCursor {
@@ -44,19 +51,22 @@ struct RemoteCursor {
     uint32_t rows_count, columns_count, next_row;
 };
 
-/* Closing the connection ends the remote transaction, which has written nothing. */
+/* Closing the connection rolls the remote transaction back. */
 static void transaction_unref(RemoteTransaction *self)
 {
     if (atomic_fetch_sub(&self->references, 1) > 1)
         return;
     mutex_free(&self->mutex);
-    strbuf_free(&self->closes);
+    strbuf_free(&self->pending);
     strbuf_free(&self->sql);
     scope_close(self->scope);
 }
 
 void remote_transactions_end(RemoteTransactions *all)
 {
+    all->depth = 0;
+    all->effects = 0;
+    all->has_writes = false;
     while (all->first) {
         RemoteTransaction *transaction = all->first;
         all->first = transaction->next;
@@ -119,26 +129,32 @@ static Status connect_locked(Ctx *ctx, RemoteTransaction *self, const Connection
     return st;
 }
 
-/* REQUIRES(self->mutex). `declare` precedes the FETCH, and may be empty. */
-static Status execute_fetch_locked(Ctx *ctx, RemoteTransaction *self, const RemoteCursor *cursor,
-                                   const char *declare)
+/* REQUIRES(self->mutex). Queues what must precede any other command. */
+static void settle_locked(RemoteTransaction *self)
 {
-    StrBuf *sql = &self->sql;
+    if (!self->has_begun)
+        strbuf_append_c(&self->pending, BEGIN_SQL);
+    if (self->has_guard)
+        strbuf_append_c(&self->pending,
+                        self->has_failed ? "ROLLBACK TO s; RELEASE s; " : "RELEASE s; ");
+    self->has_begun = true;
+    self->has_guard = self->has_failed = false;
+}
 
+/* REQUIRES(self->mutex) */
+static Status execute_locked(Ctx *ctx, RemoteTransaction *self, const char *command)
+{
     if (!connection_is_ready(self->connection)) {
         error_raise(ctx, E_CONNECTION_FAILURE, "the transaction on the remote server was lost");
         error_hint(ctx, "Start a new transaction.");
         return E_CONNECTION_FAILURE;
     }
-    strbuf_clear(sql);
-    if (self->has_failed)
-        strbuf_append_c(sql, "ROLLBACK TO s; ");
-    strbuf_append_c(sql, self->has_begun ? "RELEASE s; " : BEGIN_SQL);
-    strbuf_printf(sql, "SAVEPOINT s; %s%sFETCH %u FROM c%llu", strbuf_c(&self->closes), declare,
-                  cursor->fetch_rows, (unsigned long long)cursor->number);
-    strbuf_clear(&self->closes);
-    Status st = connection_execute(ctx, self->connection, strbuf_c(sql));
-    self->has_begun = true;
+    settle_locked(self);
+    strbuf_clear(&self->sql);
+    strbuf_printf(&self->sql, "%sSAVEPOINT s; %s", strbuf_c(&self->pending), command);
+    strbuf_clear(&self->pending);
+    Status st = connection_execute(ctx, self->connection, strbuf_c(&self->sql));
+    self->has_guard = true;
     self->has_failed = st != OK;
     return st;
 }
@@ -182,8 +198,13 @@ done:
 /* REQUIRES(self->transaction->mutex) */
 static Status fetch_locked(Ctx *ctx, RemoteCursor *self, const char *declare)
 {
-    Status st = execute_fetch_locked(ctx, self->transaction, self, declare);
+    StrBuf command = {0};
 
+    strbuf_printf(&command, "%sFETCH %u FROM c%llu", declare, self->fetch_rows,
+                  (unsigned long long)self->number);
+    Status st = execute_locked(ctx, self->transaction, strbuf_c(&command));
+
+    strbuf_free(&command);
     self->is_open = st == OK;
     return st == OK ? copy_block(ctx, self, self->transaction->connection) : st;
 }
@@ -194,8 +215,10 @@ static void close_cursor(void *arg)
     RemoteTransaction *transaction = self->transaction;
 
     mutex_lock(&transaction->mutex);
-    if (self->is_open)
-        strbuf_printf(&transaction->closes, "CLOSE c%llu; ", (unsigned long long)self->number);
+    if (self->is_open && self->number > transaction->undone_count) {
+        settle_locked(transaction);
+        strbuf_printf(&transaction->pending, "CLOSE c%llu; ", (unsigned long long)self->number);
+    }
     mutex_unlock(&transaction->mutex);
     transaction_unref(transaction);
 }
@@ -239,4 +262,112 @@ Status remote_cursor_next(Ctx *ctx, RemoteCursor *self, uint32_t columns_count, 
         return error_raise(ctx, E_PROTOCOL_VIOLATION, "the remote server sent a malformed row");
     *out = self->values + (size_t)self->next_row++ * self->columns_count;
     return OK;
+}
+
+// --- writes -------------------------------------------------------------------------------------
+
+uint64_t remote_transactions_effects(const RemoteTransactions *all)
+{
+    return all ? all->effects : 0;
+}
+
+void remote_transactions_note_effect(RemoteTransactions *all)
+{
+    all->effects++;
+}
+
+bool remote_transactions_have_writes(const RemoteTransactions *all)
+{
+    return all && all->has_writes;
+}
+
+/* REQUIRES(self->mutex). A server answers COMMIT in a failed transaction with ROLLBACK, but the
+   savepoint before it fails. */
+static Status commit_locked(Ctx *ctx, RemoteTransaction *self)
+{
+    Status st = execute_locked(ctx, self, "COMMIT");
+
+    if (st != OK)
+        connection_complete_error(ctx, self->connection);
+    self->has_begun = self->has_guard = self->has_written = false;
+    self->undone_count = self->cursors_count;
+    self->depth = 0;
+    return st;
+}
+
+Status remote_transactions_commit(Ctx *ctx, RemoteTransactions *all)
+{
+    Status st = OK;
+
+    all->has_writes = false;
+    for (RemoteTransaction *at = all->first; at && st == OK; at = at->next) {
+        mutex_lock(&at->mutex);
+        if (at->has_written)
+            st = commit_locked(ctx, at);
+        mutex_unlock(&at->mutex);
+    }
+    return st;
+}
+
+void remote_transactions_set_depth(RemoteTransactions *all, uint32_t depth, bool undoes)
+{
+    all->depth = depth;
+    if (!all->has_writes)
+        return;
+    mutex_lock(&all->mutex);
+    for (RemoteTransaction *at = all->first; at; at = at->next) {
+        mutex_lock(&at->mutex);
+        if (at->depth > depth) {
+            settle_locked(at);
+            if (undoes) {
+                strbuf_printf(&at->pending, "ROLLBACK TO l%u; ", depth + 1);
+                at->undone_count = at->cursors_count;
+            }
+            strbuf_printf(&at->pending, "RELEASE l%u; ", depth + 1);
+            at->depth = depth;
+        }
+        mutex_unlock(&at->mutex);
+    }
+    mutex_unlock(&all->mutex);
+}
+
+/* REQUIRES(self->mutex) */
+static Status write_locked(Ctx *ctx, RemoteTransaction *self, uint32_t depth, const char *command)
+{
+    settle_locked(self);
+    while (self->depth < depth)
+        strbuf_printf(&self->pending, "SAVEPOINT l%u; ", ++self->depth);
+    self->has_written = true;
+    Status st = execute_locked(ctx, self, command);
+
+    if (st != OK)
+        connection_complete_error(ctx, self->connection);
+    return st;
+}
+
+Status remote_write(Ctx *ctx, Scope *scope, const ConnectionOptions *options, const char *command,
+                    uint32_t columns_count, const Str **out)
+{
+    Status st = OK;
+    RemoteTransactions *all = options->session->remotes;
+
+    ASSERT(all != NULL); /* a statement that writes has a transaction */
+    RemoteCursor result = {.transaction = transaction_ref(all, options),
+                           .block = scope_open(scope, "remote row")};
+    RemoteTransaction *transaction = result.transaction;
+
+    mutex_lock(&transaction->mutex);
+    TRY(connect_locked(ctx, transaction, options));
+    all->effects++;
+    all->has_writes = true;
+    TRY(write_locked(ctx, transaction, all->depth, command));
+    TRY(copy_block(ctx, &result, transaction->connection));
+    if (result.rows_count > 1)
+        FAIL(ctx, E_CARDINALITY_VIOLATION, "the remote server has changed more than one row");
+    result.at_end = true;
+    TRY(remote_cursor_next(ctx, &result, columns_count, out));
+done:
+    mutex_unlock(&transaction->mutex);
+    transaction_unref(transaction);
+    return st;
 }

@@ -334,7 +334,7 @@ void http_connection_attach(HttpConnection *connection, HttpLoop *loop)
     uv_ip_name(address, connection->peer.host, sizeof connection->peer.host);
     uv_tcp_nodelay(&connection->tcp, 1);
     uv_tcp_keepalive(&connection->tcp, 1,
-                     (unsigned)http_setting(loop, SETTING_TCP_KEEPALIVES_IDLE));
+                     (unsigned)(http_setting(loop, SETTING_TCP_KEEPALIVES_IDLE) / 1000));
     http_connection_wake(connection);
 }
 

@@ -150,10 +150,33 @@ done:
     return st;
 }
 
-Status cluster_figures_reset_statements(Ctx *ctx, Scope *scope, FigureSources node)
+Status cluster_figures_reset_statements(Ctx *ctx, Scope *scope, FigureSources node,
+                                        StatementFilter filter)
 {
-    statement_stats_reset(node.statements);
-    return ask(ctx, scope, node, ASK_RESET_STATEMENTS, STR(""), &(ByteReader){0});
+    StrBuf rest = {0};
+
+    statement_stats_reset(node.statements, filter);
+    if (filter.role || filter.database || filter.hash) {
+        bytes_put_u32(&rest, filter.role);
+        bytes_put_u32(&rest, filter.database);
+        bytes_put_u64(&rest, filter.hash);
+    }
+    Status st = ask(ctx, scope, node, ASK_RESET_STATEMENTS, strbuf_str(&rest), &(ByteReader){0});
+    strbuf_free(&rest);
+    return st;
+}
+
+static void reset_statements(FigureSources node, ByteReader *request)
+{
+    StatementFilter filter = {0};
+
+    if (request->rest.len) {
+        filter.role = bytes_take_u32(request);
+        filter.database = bytes_take_u32(request);
+        filter.hash = bytes_take_u64(request);
+    }
+    if (!request->bad)
+        statement_stats_reset(node.statements, filter);
 }
 
 // --- usage counters -----------------------------------------------------------------------------
@@ -235,7 +258,7 @@ void cluster_figures_serve(Scope *scope, FigureSources node, ByteReader *request
     case ASK_STATEMENTS:
         statement_stats_encode(node.statements, STATEMENTS_BYTES_MAX, answer);
         break;
-    case ASK_RESET_STATEMENTS: statement_stats_reset(node.statements); break;
+    case ASK_RESET_STATEMENTS: reset_statements(node, request); break;
     case ASK_USAGE: put_usage(node, request, answer); break;
     case ASK_RESET_USAGE: reset_usage(node, request); break;
     default: request->bad = true;

@@ -25,7 +25,8 @@ Status cluster_figures_list_locks(Ctx *ctx, Scope *scope, FigureSources node, Lo
                                   uint32_t *count);
 /* *out lives at least as long as `scope`. */
 Status cluster_figures_statements(Ctx *ctx, Scope *scope, FigureSources node, StatementStats **out);
-Status cluster_figures_reset_statements(Ctx *ctx, Scope *scope, FigureSources node);
+Status cluster_figures_reset_statements(Ctx *ctx, Scope *scope, FigureSources node,
+                                        StatementFilter filter);
 
 /* Asks for the counters of the objects, an array of Oid. *out is for cluster_figures_read_usage. */
 Status cluster_figures_ask_usage(Ctx *ctx, Scope *scope, FigureSources node, Str objects,

@@ -10,7 +10,9 @@
 #include "catalog/security/tenant.h"
 #include "monitor/activity_row.h"
 #include "monitor/statement_merge.h"
+#include "os/clock.h"
 #include "sql/parse/parse.h"
+#include "types/datetime.h"
 
 #include <math.h>
 
@@ -24,6 +26,7 @@
 typedef struct Counted {
     struct Counted *next;
     StatementTally tally;
+    StatementTally plans; /* only its calls and times are used */
     size_t text_bytes;
     char text[];
 } Counted;
@@ -36,6 +39,8 @@ typedef struct Group {
 
 struct StatementStats {
     uint32_t group_max;
+    _Atomic uint64_t evicted; /* statements, since the last reset of all */
+    _Atomic int64_t reset_us;
     Group groups[GROUPS];
 };
 
@@ -44,21 +49,32 @@ StatementStats *statement_stats_new(uint32_t statements_max)
     StatementStats *stats = mem_alloc_zero(sizeof *stats);
 
     stats->group_max = MAX(statements_max / GROUPS, 1u);
+    atomic_init(&stats->reset_us, clock_wall_us() - EPOCH_2000_US);
     for (uint32_t i = 0; i < GROUPS; i++)
         mutex_init(&stats->groups[i].mutex);
     return stats;
 }
 
-static void clear_locked(Group *group)
+static bool matches(const StatementTally *tally, StatementFilter filter)
+{
+    return (!filter.role || filter.role == tally->role) &&
+           (!filter.database || filter.database == tally->database) &&
+           (!filter.hash || filter.hash == tally->hash);
+}
+
+static void clear_locked(Group *group, StatementFilter filter)
 {
     for (uint32_t i = 0; i < CHAINS; i++) {
-        while (group->chains[i]) {
-            Counted *gone = group->chains[i];
-            group->chains[i] = gone->next;
-            mem_free(gone);
+        for (Counted **at = &group->chains[i], *counted; (counted = *at);) {
+            if (!matches(&counted->tally, filter)) {
+                at = &counted->next;
+                continue;
+            }
+            *at = counted->next;
+            mem_free(counted);
+            group->count--;
         }
     }
-    group->count = 0;
 }
 
 void statement_stats_free(StatementStats *stats)
@@ -66,7 +82,7 @@ void statement_stats_free(StatementStats *stats)
     if (stats == NULL)
         return;
     for (uint32_t i = 0; i < GROUPS; i++) {
-        clear_locked(&stats->groups[i]);
+        clear_locked(&stats->groups[i], (StatementFilter){0});
         mutex_free(&stats->groups[i].mutex);
     }
     mem_free(stats);
@@ -127,7 +143,16 @@ static Counted *counted_new(Str text)
 
 static bool is_same(const StatementTally *a, const StatementTally *b)
 {
-    return a->hash == b->hash && a->role == b->role && a->database == b->database;
+    return a->hash == b->hash && a->role == b->role && a->database == b->database &&
+           a->is_nested == b->is_nested;
+}
+
+static StatementTally empty_like(const StatementTally *run)
+{
+    return (StatementTally){.hash = run->hash,
+                            .role = run->role,
+                            .database = run->database,
+                            .is_nested = run->is_nested};
 }
 
 static Counted *find_locked(const Group *group, uint32_t chain, const StatementTally *like)
@@ -166,7 +191,7 @@ static Group *group_of(StatementStats *stats, const StatementTally *tally, uint3
 }
 
 /* Adds a run to a statement that may be new. */
-static void count(StatementStats *stats, const StatementTally *run, Str text,
+static void count(StatementStats *stats, const StatementTally *run, bool is_plan, Str text,
                   Counted *(*make)(Str text))
 {
     uint32_t chain;
@@ -180,10 +205,11 @@ static void count(StatementStats *stats, const StatementTally *run, Str text,
         mutex_lock(&group->mutex);
         counted = find_locked(group, chain, run); /* another session may have been faster */
         if (counted == NULL) {
-            if (group->count >= stats->group_max)
+            if (group->count >= stats->group_max) {
                 drop_least_used_locked(group);
-            made->tally =
-                (StatementTally){.hash = run->hash, .role = run->role, .database = run->database};
+                atomic_fetch_add(&stats->evicted, 1);
+            }
+            made->tally = empty_like(run);
             made->next = group->chains[chain];
             group->chains[chain] = counted = made;
             group->count++;
@@ -191,8 +217,13 @@ static void count(StatementStats *stats, const StatementTally *run, Str text,
             mem_free(made);
         }
     }
-    add(&counted->tally, run);
+    add(is_plan ? &counted->plans : &counted->tally, run);
     mutex_unlock(&group->mutex);
+}
+
+void statement_stats_add(StatementStats *stats, const StatementTally *run, bool is_plan, Str text)
+{
+    count(stats, run, is_plan, text, counted_new);
 }
 
 void statement_stats_note(StatementStats *stats, StatementTally *tally, const StatementTally *run,
@@ -203,8 +234,8 @@ void statement_stats_note(StatementStats *stats, StatementTally *tally, const St
         return;
     }
     statement_stats_tell(stats, tally);
-    count(stats, run, text, counted_new);
-    *tally = (StatementTally){.hash = run->hash, .role = run->role, .database = run->database};
+    count(stats, run, false, text, counted_new);
+    *tally = empty_like(run);
 }
 
 void statement_stats_tell(StatementStats *stats, StatementTally *tally)
@@ -242,10 +273,12 @@ static double take_real(ByteReader *reader)
     return value;
 }
 
-static void put_counted(StrBuf *out, const Counted *counted, size_t text_bytes_max)
-{
-    const StatementTally *tally = &counted->tally;
+/* A record without calls is a wrapper, which nodes of earlier releases skip. Its number of rows has
+   these flags, and its text is the record that they describe. */
+enum { RECORD_NESTED = 1, RECORD_PLANS = 2 };
 
+static void put_record(StrBuf *out, const StatementTally *tally, Str text)
+{
     bytes_put_u64(out, tally->hash);
     bytes_put_u32(out, tally->role);
     bytes_put_u32(out, tally->database);
@@ -258,8 +291,31 @@ static void put_counted(StrBuf *out, const Counted *counted, size_t text_bytes_m
     put_real(out, tally->most_ms);
     put_real(out, tally->mean_ms);
     put_real(out, tally->squares);
-    bytes_put_str(out,
-                  text_beginning(str_make(counted->text, counted->text_bytes), text_bytes_max));
+    bytes_put_str(out, text);
+}
+
+static void put_tally(StrBuf *out, const StatementTally *tally, uint64_t flags, Str text)
+{
+    StrBuf inner = {0};
+
+    if (tally->calls == 0)
+        return;
+    put_record(flags ? &inner : out, tally, text);
+    if (flags)
+        put_record(out, &(StatementTally){.rows = flags}, strbuf_str(&inner));
+    strbuf_free(&inner);
+}
+
+static void put_counted(StrBuf *out, const Counted *counted, size_t text_bytes_max)
+{
+    Str text = text_beginning(str_make(counted->text, counted->text_bytes), text_bytes_max);
+    uint64_t flags = counted->tally.is_nested ? RECORD_NESTED : 0;
+    StatementTally plans = empty_like(&counted->tally);
+
+    put_tally(out, &counted->tally, flags, text);
+    if (counted->plans.calls)
+        add(&plans, &counted->plans);
+    put_tally(out, &plans, flags | RECORD_PLANS, text);
 }
 
 void statement_stats_encode(StatementStats *stats, size_t bytes_max, StrBuf *out)
@@ -274,37 +330,63 @@ void statement_stats_encode(StatementStats *stats, size_t bytes_max, StrBuf *out
     }
 }
 
+static StatementTally take_record(ByteReader *encoded, Str *text)
+{
+    StatementTally tally = {.hash = bytes_take_u64(encoded)};
+
+    tally.role = bytes_take_u32(encoded);
+    tally.database = bytes_take_u32(encoded);
+    tally.calls = bytes_take_u64(encoded);
+    tally.rows = bytes_take_u64(encoded);
+    tally.temp_read_bytes = bytes_take_u64(encoded);
+    tally.temp_written_bytes = bytes_take_u64(encoded);
+    tally.total_ms = take_real(encoded);
+    tally.least_ms = take_real(encoded);
+    tally.most_ms = take_real(encoded);
+    tally.mean_ms = take_real(encoded);
+    tally.squares = take_real(encoded);
+    *text = bytes_take_str(encoded);
+    return tally;
+}
+
 void statement_stats_merge(StatementStats *stats, ByteReader *encoded)
 {
     while (encoded->rest.len && !encoded->bad) {
-        StatementTally tally = {.hash = bytes_take_u64(encoded)};
+        Str text;
+        StatementTally tally = take_record(encoded, &text);
+        uint64_t flags = tally.calls ? 0 : tally.rows;
 
-        tally.role = bytes_take_u32(encoded);
-        tally.database = bytes_take_u32(encoded);
-        tally.calls = bytes_take_u64(encoded);
-        tally.rows = bytes_take_u64(encoded);
-        tally.temp_read_bytes = bytes_take_u64(encoded);
-        tally.temp_written_bytes = bytes_take_u64(encoded);
-        tally.total_ms = take_real(encoded);
-        tally.least_ms = take_real(encoded);
-        tally.most_ms = take_real(encoded);
-        tally.mean_ms = take_real(encoded);
-        tally.squares = take_real(encoded);
-        Str text = bytes_take_str(encoded);
+        if (flags) {
+            ByteReader inner = {.rest = text};
+
+            tally = take_record(&inner, &text);
+            tally.is_nested = flags & RECORD_NESTED;
+            encoded->bad |= inner.bad;
+        }
         if (tally.calls && !encoded->bad)
-            count(stats, &tally, text, counted_as_shown);
+            count(stats, &tally, flags & RECORD_PLANS, text, counted_as_shown);
     }
 }
 
 // --- asking ------------------------------------------------------------------------------------
 
+static void write_times(RowWriter *writer, const StatementTally *tally)
+{
+    writer_int(writer, (int64_t)tally->calls);
+    writer_real(writer, tally->total_ms);
+    writer_real(writer, tally->least_ms);
+    writer_real(writer, tally->most_ms);
+    writer_real(writer, tally->mean_ms);
+    writer_real(writer, tally->calls > 1 ? sqrt(tally->squares / (double)tally->calls) : 0);
+}
+
 static void write_row(RowWriter *writer, const Counted *counted, bool allowed)
 {
     const StatementTally *tally = &counted->tally;
-    double deviation = tally->calls > 1 ? sqrt(tally->squares / (double)tally->calls) : 0;
 
     writer_int(writer, tally->role);
     writer_int(writer, tally->database);
+    writer_bool(writer, !tally->is_nested);
     if (allowed) {
         writer_int(writer, (int64_t)tally->hash);
         writer_text(writer,
@@ -313,15 +395,18 @@ static void write_row(RowWriter *writer, const Counted *counted, bool allowed)
         writer_null(writer);
         writer_c(writer, "<insufficient privilege>");
     }
-    writer_int(writer, (int64_t)tally->calls);
-    writer_real(writer, tally->total_ms);
-    writer_real(writer, tally->least_ms);
-    writer_real(writer, tally->most_ms);
-    writer_real(writer, tally->mean_ms);
-    writer_real(writer, deviation);
+    write_times(writer, &counted->plans);
+    write_times(writer, tally);
     writer_int(writer, (int64_t)tally->rows);
     writer_int(writer, (int64_t)((tally->temp_read_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES));
     writer_int(writer, (int64_t)((tally->temp_written_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES));
+    writer_end(writer);
+}
+
+void statement_stats_write_info(StatementStats *stats, RowWriter *writer)
+{
+    writer_int(writer, (int64_t)atomic_load(&stats->evicted));
+    writer_int(writer, atomic_load(&stats->reset_us));
     writer_end(writer);
 }
 
@@ -346,11 +431,15 @@ done:
     return st;
 }
 
-void statement_stats_reset(StatementStats *stats)
+void statement_stats_reset(StatementStats *stats, StatementFilter filter)
 {
+    if (!filter.role && !filter.database && !filter.hash) {
+        atomic_store(&stats->evicted, 0);
+        atomic_store(&stats->reset_us, clock_wall_us() - EPOCH_2000_US);
+    }
     for (uint32_t i = 0; i < GROUPS; i++) {
         mutex_lock(&stats->groups[i].mutex);
-        clear_locked(&stats->groups[i]);
+        clear_locked(&stats->groups[i], filter);
         mutex_unlock(&stats->groups[i].mutex);
     }
 }

@@ -3,6 +3,7 @@
 // The features that every node has. Their jobs stop in the reverse of this order, so the audit job
 // takes the entries that the others have left.
 #include "features/admin/admin.h"
+#include "features/contrib/contrib.h"
 #include "features/cron/cron.h"
 #include "features/dynamic/dynamic.h"
 #include "features/edge/edge.h"
@@ -39,7 +40,7 @@ static void register_all(void)
                                  &dynamic_feature,    &graph_feature,   &stream_feature,
                                  &edge_feature,       &iceberg_feature, &retention_feature,
                                  &serverless_feature, &files_feature,   &extension_feature,
-                                 &cron_feature};
+                                 &contrib_feature,    &cron_feature};
 
     session_register_declarations();
     routine_register_languages(&sql_language, &plpgsql_language);

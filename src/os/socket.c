@@ -38,8 +38,7 @@ void socket_keep_alive(int fd, const KeepAlive *options)
     set(fd, IPPROTO_TCP, TCP_KEEPIDLE, options->idle_s);
     set(fd, IPPROTO_TCP, TCP_KEEPINTVL, options->interval_s);
     set(fd, IPPROTO_TCP, TCP_KEEPCNT, options->count);
-    if (options->timeout_ms)
-        set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, options->timeout_ms);
+    set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, options->timeout_ms);
 }
 
 Str socket_peer_user(int fd, Scope *scope)

@@ -123,7 +123,6 @@ static Config *new_config(const Settings *settings)
     atomic_init(&config->refs, 1);
     config->scope = scope_open(NULL, "server config");
     config->settings = settings_copy(settings);
-    config->log_min_duration_ms = settings_int(settings, SETTING_LOG_MIN_DURATION_STATEMENT);
     config->authentication_ms = settings_int(settings, SETTING_AUTHENTICATION_TIMEOUT);
     config->tracks_metrics = settings_bool(settings, SETTING_TRACK_METRICS);
     config->certificates_digest = config_digest_certificates(settings);

@@ -19,7 +19,6 @@ typedef struct Config {
     Str hba_text;
     uint64_t certificates_digest; /* of the files, before they were loaded */
     TlsContext *tls;              /* NULL: none */
-    int64_t log_min_duration_ms;  /* -1: none is logged */
     int64_t authentication_ms;
     bool tracks_metrics;
 } Config;

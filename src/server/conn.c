@@ -4,6 +4,8 @@
 // loop. A client that does not read stops the handling of what it sends; its statement on the pool
 // waits (conn_sink.c). See conn.h.
 #include "server/conn.h"
+#include "session/session_handle.h"
+#include "sql/redact/redact.h"
 
 #include "base/memory.h"
 #include "os/clock.h"
@@ -23,10 +25,13 @@
 #define BUFFER_BYTES_KEPT ((size_t)32 << 10)
 #define PROBE_NS          INT64_C(1000000000)
 
-static void after_close(uv_handle_t *handle)
+void conn_hold(Conn *conn)
 {
-    Conn *conn = handle->data;
+    conn->handles_count++;
+}
 
+void conn_release(Conn *conn)
+{
     if (--conn->handles_count > 0)
         return;
     Loop *loop = conn->loop;
@@ -54,6 +59,11 @@ static void after_close(uv_handle_t *handle)
     loop_stop_if_empty(loop);
 }
 
+static void after_close(uv_handle_t *handle)
+{
+    conn_release(handle->data);
+}
+
 /* A wake that is on its way finds the connection closing; the list must not hold it. */
 static void leave_woken_list(Conn *conn)
 {
@@ -72,6 +82,7 @@ static void leave_woken_list(Conn *conn)
 void conn_log(const Conn *conn, const LogRecord *record)
 {
     LogRecord copy = *record;
+    StrBuf scratch = {0};
 
     copy.pid = conn->pid;
     copy.client = conn->is_pipe ? STR("[local]") : str_from(conn->client);
@@ -79,7 +90,11 @@ void conn_log(const Conn *conn, const LogRecord *record)
         copy.user = session_user(conn->session);
         copy.database = session_database(conn->session);
     }
+    if (copy.statement.len && copy.level == LOG_LEVEL_LOG)
+        copy.statement =
+            audit_redact(copy.statement, &(RedactOptions){.keeps_literals = true}, &scratch);
     log_write(conn->loop->server->log, &copy);
+    strbuf_free(&scratch);
 }
 
 static bool is_busy(const Conn *conn)
@@ -484,17 +499,28 @@ void conn_continue(Conn *conn)
     conn_timer_set(conn);
 }
 
-static void keep_alive(const Conn *conn, int fd)
+static void keep_alive(Conn *conn, const Settings *settings)
 {
-    const Settings *settings = conn->config->settings;
     KeepAlive options = {
-        .idle_s = (int)settings_int(settings, SETTING_TCP_KEEPALIVES_IDLE),
-        .interval_s = (int)settings_int(settings, SETTING_TCP_KEEPALIVES_INTERVAL),
+        .idle_s = (int)(settings_int(settings, SETTING_TCP_KEEPALIVES_IDLE) / 1000),
+        .interval_s = (int)(settings_int(settings, SETTING_TCP_KEEPALIVES_INTERVAL) / 1000),
         .count = (int)settings_int(settings, SETTING_TCP_KEEPALIVES_COUNT),
         .timeout_ms = (int)settings_int(settings, SETTING_TCP_USER_TIMEOUT),
     };
+    uv_os_fd_t fd;
 
-    socket_keep_alive(fd, &options);
+    if (conn->has_keep_alive && memcmp(&options, &conn->keep_alive, sizeof options) == 0)
+        return;
+    conn->keep_alive = options;
+    conn->has_keep_alive = true;
+    if (uv_fileno((const uv_handle_t *)&conn->stream, &fd) == 0)
+        socket_keep_alive(fd, &options);
+}
+
+void conn_apply_keep_alive(Conn *conn)
+{
+    if (conn->has_keep_alive)
+        keep_alive(conn, session_settings(conn->session));
 }
 
 static void note_client(Conn *conn)
@@ -527,7 +553,7 @@ static int open_stream(Conn *conn, int fd)
     int failed = uv_tcp_open(&conn->tcp, fd);
     if (!failed) {
         uv_tcp_nodelay(&conn->tcp, 1);
-        keep_alive(conn, fd);
+        keep_alive(conn, conn->config->settings);
         note_client(conn);
     }
     return failed;

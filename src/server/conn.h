@@ -7,6 +7,7 @@
 #ifndef DBASPOT_SERVER_CONN_H
 #define DBASPOT_SERVER_CONN_H
 
+#include "os/socket.h"
 #include "server/loop.h"
 #include "server/wire.h"
 
@@ -95,11 +96,14 @@ struct Conn {
     int32_t secret;
     Conn *next_cancellable;
     SessionIdentity identity;
-    int64_t opened_ns;   /* for the time that start-up may take */
-    int64_t started_ns;  /* the statement, if durations are logged */
-    StrBuf statement;    /* its text, if durations are logged */
-    int64_t idle_ns;     /* since when the client has been waited for in a transaction */
-    int64_t shutdown_ns; /* when a connection that was asked to end is cut; 0: not asked */
+    KeepAlive keep_alive; /* as the socket has it */
+    bool has_keep_alive;  /* it has a TCP socket of its own */
+    int64_t slow_ms;      /* log_min_duration_statement, when the statement began */
+    int64_t opened_ns;    /* for the time that start-up may take */
+    int64_t started_ns;   /* the statement, if durations are logged */
+    StrBuf statement;     /* its text, if durations are logged */
+    int64_t idle_ns;      /* since when the client has been waited for in a transaction */
+    int64_t shutdown_ns;  /* when a connection that was asked to end is cut; 0: not asked */
 
     StrBuf in; /* received, [0, in_at) handled */
     size_t in_at;
@@ -140,6 +144,11 @@ void conn_sent(Conn *conn, bool succeeded);
 void conn_woken(Conn *conn);
 /* Handles input after something other than input has let it go on. */
 void conn_continue(Conn *conn);
+/* Gives the socket the session's TCP settings, if they have changed. */
+void conn_apply_keep_alive(Conn *conn);
+/* Between these two the connection may close, but is not freed. */
+void conn_hold(Conn *conn);
+void conn_release(Conn *conn);
 /* The connection stays open. */
 void conn_close_session(Conn *conn);
 /* Says why and closes as soon as it is idle. */
@@ -206,6 +215,9 @@ Status conn_open_session(Ctx *ctx, Conn *conn, Str user, Str database, RequestOr
                          bool is_admitted);
 /* A message of the exchange that authenticates. */
 void conn_process_auth(Conn *conn, char type, Str payload);
+
+/* Ends that exchange: with the error in `ctx`, or else with a session. */
+void conn_finish_auth(Ctx *ctx, Conn *conn);
 
 /* conn_sink.c: the session's sink for a connection, and portals' result formats. */
 SessionSink conn_sink(Conn *conn);

@@ -3,6 +3,8 @@
 // Who is there: the rule that a connection meets, and the exchange it asks for. PostgreSQL 15,
 // chapters 21 and 55.3. What the client hears tells nothing about users and passwords; the log
 // does. Loop's thread.
+#include "os/ldap/ldap.h"
+#include "os/random.h"
 #include "os/socket.h"
 #include "server/conn.h"
 #include "server/inner/inner.h"
@@ -11,6 +13,8 @@
 #include "server/login/rules.h"
 #include "server/scram.h"
 
+#define AUTH_CLEARTEXT     3
+#define AUTH_MD5           5
 #define AUTH_SASL          10
 #define AUTH_SASL_CONTINUE 11
 #define AUTH_SASL_FINAL    12
@@ -22,12 +26,19 @@ struct Auth {
     Scram scram;
     bool has_begun;         /* the first message has been answered */
     const char *log_detail; /* why nobody gets in, whatever the proof; NULL: he may */
+    Str md5_answer;         /* that the client must give; absent: it was not asked for one */
+    /* Of LDAP: a thread of libuv's pool has these until `work` is done. */
+    uv_work_t work;
+    Str password;
+    Ctx directory;
 };
 
 void conn_auth_free(Conn *conn)
 {
-    if (conn->auth)
+    if (conn->auth) {
+        ctx_free(&conn->auth->directory);
         scope_close(conn->auth->scope);
+    }
     conn->auth = NULL;
 }
 
@@ -164,21 +175,21 @@ done:
     return st;
 }
 
-static Status begin_scram(Ctx *ctx, Conn *conn, Auth *auth)
+static Status begin_scram(Ctx *ctx, Conn *conn, Auth *auth, Login login)
 {
     Status st = OK;
-    Login login;
     uint8_t binding[TLS_BINDING_BYTES_MAX];
     StrBuf mechanisms;
 
-    node_find_login(conn->loop->server->node, auth->scope, auth->user, &login);
     auth->scram.scope = auth->scope;
     if (!login.exists)
         auth->log_detail = "The role does not exist.";
-    else if (!password_parse(auth->scope, login.password, &auth->scram.secret))
-        auth->log_detail = "The role has no password.";
+    else if (password_is_md5(login.password) && auth->rule.method != HBA_MD5)
+        auth->log_detail = "The role has an MD5 password, which needs a rule with the method md5.";
     else if (login.expired)
         auth->log_detail = "The role's password has expired.";
+    else if (!password_parse(auth->scope, login.password, &auth->scram.secret))
+        auth->log_detail = "The role has no password.";
     if (auth->log_detail)
         TRY(make_up(ctx, conn, auth));
     strbuf_init(&mechanisms);
@@ -193,6 +204,57 @@ static Status begin_scram(Ctx *ctx, Conn *conn, Auth *auth)
     send_request(conn, AUTH_SASL, strbuf_str(&mechanisms));
     strbuf_free(&mechanisms);
 done:
+    return st;
+}
+
+static Status begin_password(Ctx *ctx, Conn *conn, Auth *auth)
+{
+    Status st = OK;
+    char salt[PASSWORD_MD5_SALT_BYTES];
+    Login login;
+
+    node_find_login(conn->loop->server->node, auth->scope, auth->user, &login);
+    if (auth->rule.method != HBA_MD5 || !password_is_md5(login.password) || login.expired)
+        return begin_scram(ctx, conn, auth, login);
+    TRY(random_entropy(ctx, salt, sizeof salt));
+    TRY(password_md5_answer(ctx, auth->scope, login.password, salt, &auth->md5_answer));
+    send_request(conn, AUTH_MD5, str_make(salt, sizeof salt));
+done:
+    return st;
+}
+
+static Status reject(Ctx *ctx, const Conn *conn, const Auth *auth, const char *why)
+{
+    const char *kind = auth->rule.method == HBA_LDAP ? "LDAP" : "password";
+
+    conn_log(conn,
+             &(LogRecord){.level = LOG_LEVEL_LOG,
+                          .message = scope_printf(auth->scope, "%s authentication failed", kind),
+                          .detail = why ? why : "The password does not match.",
+                          .user = auth->user});
+    return error_raise(
+        ctx, auth->rule.method == HBA_LDAP ? E_INVALID_AUTHORIZATION : E_INVALID_PASSWORD,
+        "%s authentication failed for user \"%.*s\"", kind, (int)auth->user.len, auth->user.ptr);
+}
+
+static Status read_password(Ctx *ctx, Str payload, Str *out)
+{
+    WireReader reader = {.rest = payload};
+
+    *out = wire_read_string(&reader);
+    if (reader.bad || reader.rest.len)
+        return error_raise(ctx, E_PROTOCOL_VIOLATION, "invalid password packet size");
+    return OK;
+}
+
+static Status take_md5(Ctx *ctx, const Conn *conn, const Auth *auth, Str payload)
+{
+    Str answer;
+    Status st = read_password(ctx, payload, &answer);
+
+    if (st == OK && (answer.len != auth->md5_answer.len ||
+                     !crypto_equal(answer.ptr, auth->md5_answer.ptr, answer.len)))
+        return reject(ctx, conn, auth, NULL);
     return st;
 }
 
@@ -227,13 +289,55 @@ static Status take_last(Ctx *ctx, Conn *conn, Auth *auth, Str payload)
         send_request(conn, AUTH_SASL_FINAL, answer);
         return OK;
     }
-    const char *why = auth->log_detail ? auth->log_detail : "The password does not match.";
-    conn_log(conn, &(LogRecord){.level = LOG_LEVEL_LOG,
-                                .message = "password authentication failed",
-                                .detail = why,
-                                .user = auth->user});
-    FAIL(ctx, E_INVALID_PASSWORD, "password authentication failed for user \"%.*s\"",
-         (int)auth->user.len, auth->user.ptr);
+    st = reject(ctx, conn, auth, auth->log_detail);
+done:
+    return st;
+}
+
+// --- LDAP ---------------------------------------------------------------------------------------
+
+static void ask_directory(uv_work_t *work)
+{
+    Auth *auth = ((Conn *)work->data)->auth;
+    Status st = ldap_check_password(&auth->directory, auth->rule.ldap, auth->user, auth->password);
+
+    ASSERT(st == auth->directory.error.status);
+}
+
+static void take_directory_answer(uv_work_t *work, int status UNUSED)
+{
+    Conn *conn = work->data;
+    const Error *refusal = &conn->auth->directory.error;
+    Ctx ctx;
+
+    ctx_init(&ctx);
+    if (!conn->is_closing && !conn->wants_close) {
+        Status st = refusal->status == OK ? OK : reject(&ctx, conn, conn->auth, refusal->message);
+
+        ASSERT(st == ctx.error.status);
+        conn_finish_auth(&ctx, conn);
+        if (!conn->is_closing)
+            conn_continue(conn);
+    }
+    ctx_free(&ctx);
+    conn_release(conn);
+}
+
+static Status take_cleartext(Ctx *ctx, Conn *conn, Auth *auth, Str payload)
+{
+    Status st = OK;
+    Str password;
+
+    if (auth->has_begun)
+        FAIL(ctx, E_PROTOCOL_VIOLATION, "unexpected message during LDAP authentication");
+    TRY(read_password(ctx, payload, &password));
+    auth->has_begun = true;
+    auth->password = str_copy(auth->scope, password);
+    auth->work.data = conn;
+    conn_hold(conn);
+    int failed = uv_queue_work(&conn->loop->uv, &auth->work, ask_directory, take_directory_answer);
+
+    ASSERT(!failed);
 done:
     return st;
 }
@@ -248,23 +352,30 @@ Status conn_auth_begin(Ctx *ctx, Conn *conn, Str user, Str database, bool *done)
 
     conn->auth = auth;
     auth->scope = scope;
+    ctx_init(&auth->directory);
     auth->user = str_copy(scope, user);
     TRY(find_rule(ctx, conn, auth, database));
     HbaMethod method = auth->rule.method;
-    *done = method != HBA_SCRAM || conn->inner;
+    bool needs_password = method == HBA_SCRAM || method == HBA_MD5;
+
+    *done = (!needs_password && method != HBA_LDAP) || conn->inner;
     if (!conn->is_pipe && !is_encrypted(conn) &&
         settings_bool(conn->config->settings, SETTING_SSL_MUTUAL))
         FAIL(ctx, E_INVALID_AUTHORIZATION, "this server requires TLS with a client certificate");
     if (method == HBA_NONE || method == HBA_REJECT)
         TRY(refuse(ctx, conn, method, user, database));
+    if (conn->inner && method == HBA_LDAP) /* a stored password must not replace the directory's */
+        FAIL(ctx, E_INVALID_AUTHORIZATION, "LDAP authentication is not available over HTTP");
     if (conn->inner)
         return conn->inner->authenticate(ctx, conn->inner, auth->rule);
     if (auth->rule.client_cert || auth->rule.verify_ca)
         TRY(check_certificate(ctx, conn, auth));
     if (method == HBA_PEER)
         TRY(check_peer(ctx, conn, auth));
-    if (method == HBA_SCRAM)
-        TRY(begin_scram(ctx, conn, auth));
+    if (needs_password)
+        TRY(begin_password(ctx, conn, auth));
+    if (method == HBA_LDAP)
+        send_request(conn, AUTH_CLEARTEXT, STR(""));
 done:
     return st;
 }
@@ -273,10 +384,14 @@ Status conn_auth_message(Ctx *ctx, Conn *conn, char type, Str payload, bool *don
 {
     Auth *auth = conn->auth;
 
-    *done = auth->has_begun;
+    *done = auth->rule.method != HBA_LDAP && (auth->has_begun || auth->md5_answer.len);
     if (type != 'p')
         return error_raise(ctx, E_PROTOCOL_VIOLATION, "expected SASL response, got message type %d",
                            type);
+    if (auth->rule.method == HBA_LDAP)
+        return take_cleartext(ctx, conn, auth, payload);
+    if (auth->md5_answer.len)
+        return take_md5(ctx, conn, auth, payload);
     return auth->has_begun ? take_last(ctx, conn, auth, payload)
                            : take_first(ctx, conn, auth, payload);
 }
@@ -285,6 +400,8 @@ const char *conn_auth_method(const Conn *conn)
 {
     if (conn->inner)
         return "http";
+    if (conn->auth && conn->auth->rule.method == HBA_MD5 && conn->auth->md5_answer.len == 0)
+        return hba_method_name(HBA_SCRAM);
     return conn->auth ? hba_method_name(conn->auth->rule.method) : "";
 }
 

@@ -121,6 +121,7 @@ static void send_ready(Conn *conn)
         return;
     char status = session_transaction_status(conn->session);
     session_report_settings(conn->session);
+    conn_apply_keep_alive(conn);
     conn_put_notifications(conn);
     if (conn->route)
         route_note_ready(conn, status);
@@ -146,10 +147,15 @@ void conn_fail_request(Conn *conn, Ctx *ctx, bool is_complete)
         send_ready(conn);
 }
 
+static int64_t slow_statement_ms(const Conn *conn)
+{
+    return settings_int(session_settings(conn->session), SETTING_LOG_MIN_DURATION_STATEMENT);
+}
+
 /* Durations are measured only when some are logged. */
 static void begin_statement(Conn *conn, Str text)
 {
-    int64_t slow_ms = conn->config->log_min_duration_ms;
+    int64_t slow_ms = conn->slow_ms = slow_statement_ms(conn);
 
     if (conn->query_ns == 0 && conn->config->tracks_metrics)
         conn->query_ns = clock_mono_ns();
@@ -167,7 +173,7 @@ static void log_duration(Conn *conn)
     char text[64];
 
     conn->started_ns = 0;
-    if (us < conn->config->log_min_duration_ms * 1000)
+    if (us < conn->slow_ms * 1000)
         return;
     snprintf(text, sizeof text, "duration: %lld.%03lld ms", (long long)(us / 1000),
              (long long)(us % 1000));
@@ -442,9 +448,8 @@ static void handle_execute(Conn *conn, WireReader *reader)
         return;
     }
     conn->current = formats_of(conn, portal);
-    begin_statement(conn, conn->config->log_min_duration_ms < 0
-                              ? (Str){0}
-                              : session_portal_text(conn->session, portal));
+    begin_statement(conn, slow_statement_ms(conn) < 0 ? (Str){0}
+                                                      : session_portal_text(conn->session, portal));
     session_start_execute(conn->session, portal, rows_max > 0 ? (uint64_t)rows_max : 0);
     step_request(conn, CONN_EXECUTE);
 }

@@ -135,6 +135,11 @@ static void sink_notice(void *arg, NoticeLevel level, const char *sqlstate, cons
     conn_encode_message(conn, start);
 }
 
+static void sink_log(void *arg, const char *message, Str statement)
+{
+    conn_log(arg, &(LogRecord){.level = LOG_LEVEL_LOG, .message = message, .statement = statement});
+}
+
 static void sink_parameter(void *arg, const char *name, const char *value)
 {
     Conn *conn = arg;
@@ -192,6 +197,7 @@ SessionSink conn_sink(Conn *conn)
         .empty_query = sink_empty,
         .portal_suspended = sink_suspended,
         .notice = sink_notice,
+        .log = sink_log,
         .parameter = sink_parameter,
         .copy_in = sink_copy_in,
         .copy_out = sink_copy_out,

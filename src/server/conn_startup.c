@@ -248,6 +248,7 @@ static Status begin_session(Ctx *ctx, Conn *conn, const Startup *startup)
     }
     TRY(apply_parameters(ctx, scope, conn->session, startup));
     session_keep_parameters(conn->session);
+    conn_apply_keep_alive(conn);
     greet(conn);
     conn->phase = CONN_IDLE;
     conn->idle_ns = clock_mono_ns();
@@ -289,26 +290,32 @@ done:
     ctx_free(&ctx);
 }
 
+void conn_finish_auth(Ctx *ctx, Conn *conn)
+{
+    Status st = ctx->error.status;
+    Startup startup;
+    Status read = read_startup(ctx, (WireReader){.rest = strbuf_str(&conn->startup)}, &startup);
+
+    ASSERT(read == OK); /* handle_startup has read the same bytes */
+    if (st == OK)
+        st = begin_session(ctx, conn, &startup);
+    if (st != OK) {
+        audit_login(conn, &startup, ctx);
+        conn_fatal_error(conn, ctx);
+        return;
+    }
+    strbuf_free(&conn->startup);
+    strbuf_init(&conn->startup);
+}
+
 void conn_process_auth(Conn *conn, char type, Str payload)
 {
-    Status st = OK;
-    Startup startup;
     bool authenticated;
     Ctx ctx;
 
     ctx_init(&ctx);
-    TRY(read_startup(&ctx, (WireReader){.rest = strbuf_str(&conn->startup)}, &startup));
-    TRY(conn_auth_message(&ctx, conn, type, payload, &authenticated));
-    if (!authenticated)
-        goto done;
-    TRY(begin_session(&ctx, conn, &startup));
-    strbuf_free(&conn->startup);
-    strbuf_init(&conn->startup);
-done:
-    if (st != OK) {
-        audit_login(conn, &startup, &ctx);
-        conn_fatal_error(conn, &ctx);
-    }
+    if (conn_auth_message(&ctx, conn, type, payload, &authenticated) != OK || authenticated)
+        conn_finish_auth(&ctx, conn);
     ctx_free(&ctx);
 }
 

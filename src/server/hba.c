@@ -5,6 +5,7 @@
 #include "server/hba.h"
 
 #include "base/array.h"
+#include "os/ldap/ldap.h"
 
 typedef struct Word {
     Str text;
@@ -216,7 +217,8 @@ static const struct {
     const char *name;
     HbaMethod method;
 } methods[] = {{"trust", HBA_TRUST}, {"reject", HBA_REJECT}, {"scram-sha-256", HBA_SCRAM},
-               {"md5", HBA_SCRAM},   {"cert", HBA_CERT},     {"peer", HBA_PEER}};
+               {"md5", HBA_MD5},     {"cert", HBA_CERT},     {"peer", HBA_PEER},
+               {"ldap", HBA_LDAP}};
 
 static Status read_type(Reader *r, const Word *word, HbaType *out)
 {
@@ -229,7 +231,6 @@ static Status read_type(Reader *r, const Word *word, HbaType *out)
     return wrong(r, "invalid connection type \"%.*s\"", word->text);
 }
 
-/* md5 is what old files say; as in PostgreSQL, a SCRAM verifier makes it scram-sha-256. */
 static Status read_method(Reader *r, const Word *word, Line *line)
 {
     for (size_t i = 0; i < ARRAY_COUNT(methods); i++) {
@@ -247,14 +248,22 @@ static Status read_method(Reader *r, const Word *word, Line *line)
     return wrong(r, "invalid authentication method \"%.*s\"", word->text);
 }
 
-static Status read_option(Reader *r, const Word *word, Line *line)
+/* `ldap` is NULL for the other methods. */
+static Status read_option(Reader *r, const Word *word, LdapOptions *ldap, Line *line)
 {
+    const char *equals = memchr(word->text.ptr, '=', word->text.len);
+    Str shown = word->text;
+
+    if (ldap && ldap_options_set(r->scope, ldap, word->text))
+        return OK;
+    if (equals && shown.len > 4 && memcmp(shown.ptr, "ldap", 4) == 0) /* it may be a password */
+        shown.len = (size_t)(equals - shown.ptr);
     if (str_is(word->text, "clientcert=verify-full") && line->type == TYPE_HOSTSSL)
         line->rule.client_cert = true;
     else if (str_is(word->text, "clientcert=verify-ca") && line->type == TYPE_HOSTSSL)
         line->rule.verify_ca = true;
     else
-        return wrong(r, "unsupported authentication option \"%.*s\"", word->text);
+        return wrong(r, "unsupported authentication option \"%.*s\"", shown);
     return OK;
 }
 
@@ -272,8 +281,13 @@ static Status read_line(Reader *r, const WordList *words, Line *line)
     if (at >= words->count)
         TRY(wrong(r, "end-of-line before authentication method%.*s", STR("")));
     TRY(read_method(r, &words->data[at++], line));
+    LdapOptions *ldap = line->rule.method == HBA_LDAP ? scope_new(r->scope, LdapOptions) : NULL;
+
     while (at < words->count)
-        TRY(read_option(r, &words->data[at++], line));
+        TRY(read_option(r, &words->data[at++], ldap, line));
+    if (ldap && ldap_options_fault(ldap))
+        TRY(wrong(r, "%.*s", str_from(ldap_options_fault(ldap))));
+    line->rule.ldap = ldap;
 done:
     return st;
 }
@@ -389,7 +403,7 @@ HbaRule hba_find(const Hba *hba, const HbaClient *client)
             matches_database(&line->databases, client) && matches_user(&line->users, client))
             return line->rule;
     }
-    return (HbaRule){HBA_NONE, false, false};
+    return (HbaRule){.method = HBA_NONE};
 }
 
 // --- lockouts -----------------------------------------------------------------------------------

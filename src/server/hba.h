@@ -14,6 +14,8 @@ typedef enum HbaMethod {
     HBA_TRUST,
     HBA_REJECT,
     HBA_SCRAM,
+    HBA_MD5, /* HBA_SCRAM, unless the role has an MD5 verifier */
+    HBA_LDAP,
     HBA_CERT,
     HBA_PEER,  /* Unix sockets: the system's user of the same name */
     HBA_OWNER, /* the server's own account, for a role without a password; otherwise HBA_SCRAM */
@@ -37,6 +39,8 @@ typedef struct HbaRule {
     HbaMethod method;
     bool client_cert; /* clientcert=verify-full, or cert: the certificate's name is the user's */
     bool verify_ca;   /* clientcert=verify-ca: any certificate of ours */
+    const struct LdapOptions
+        *ldap; /* of HBA_LDAP (os/ldap/ldap.h); it lives as long as the rules */
 } HbaRule;
 
 /* E_CONFIG_FILE with the line. In `scope`. */

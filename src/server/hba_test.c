@@ -59,7 +59,7 @@ static void test_first_match_counts(void **state)
     assert_int_equal(ask(hba, "::ffff:192.168.1.79", false, "x", "ann"), HBA_SCRAM);
     assert_int_equal(ask(hba, "192.168.1.80", false, "x", "ann"), HBA_NONE);
     assert_int_equal(ask(hba, "8.8.8.8", false, "staff", "bea"), HBA_TRUST);
-    assert_int_equal(ask(hba, "febf::1", true, "x", "bea"), HBA_SCRAM);
+    assert_int_equal(ask(hba, "febf::1", true, "x", "bea"), HBA_MD5);
     assert_int_equal(ask(hba, "fec0::1", true, "x", "bea"), HBA_NONE);
     assert_int_equal(ask(hba, "::1", false, "x", "bea"), HBA_TRUST);
     assert_int_equal(ask(hba, "::1", true, "x", "bea"), HBA_NONE);

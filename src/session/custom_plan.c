@@ -4,6 +4,7 @@
 // is. See custom_plan.h.
 #include "session/custom_plan.h"
 
+#include "session/monitor/observed.h"
 #include "sql/optimise/estimate/common_value.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
@@ -15,6 +16,7 @@
 static Status plan_run(Session *session, const Run *run, const Datum *values, uint32_t first_rows,
                        PlannedStatement *plan)
 {
+    TrackedWork work = session_track_begin(session, run->prepared->statement->body, true);
     BindEnv env;
 
     session_bind_env_for(session, &env, run->prepared);
@@ -25,10 +27,12 @@ static Status plan_run(Session *session, const Run *run, const Datum *values, ui
     catalog_pin(session->catalog, plan->scope);
     Status st =
         sql_bind_to_run(&session->ctx, plan->scope, &env, run->prepared->statement->body, plan);
-    if (st != OK)
-        return st;
-    return sql_optimise_first(&session->ctx, plan->scope, &env, session->node->storage, first_rows,
-                              plan);
+    if (st == OK)
+        st = sql_optimise_first(&session->ctx, plan->scope, &env, session->node->storage,
+                                first_rows, plan);
+    if (st == OK)
+        session_track_end(session, &work, session_prepared_text(run->prepared), 0);
+    return st;
 }
 
 Status custom_plan_for_portal(Session *session, const Run *run, PlannedStatement *out)

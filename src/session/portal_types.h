@@ -47,6 +47,12 @@ typedef struct Prepared {
     NestedQuery *call; /* of CALL and DO, once run */
 } Prepared;
 
+/* The text of its statement, without its neighbours. */
+static inline Str session_prepared_text(const Prepared *prepared)
+{
+    return str_make(prepared->text.ptr + prepared->statement->start, prepared->statement->length);
+}
+
 /* session_bind_env and session_plan with the statement's parameters and their domains. */
 void session_bind_env_for(Session *session, BindEnv *env, const Prepared *prepared);
 Status session_plan_prepared(Session *session, const Prepared *prepared, SqlType **params,

@@ -14,12 +14,14 @@
 #include "catalog/acl.h"
 #include "catalog/property/property.h"
 #include "exec/referential/referential.h"
+#include "foreign/remote.h"
 #include "os/clock.h"
 #include "os/crash.h"
 #include "os/file_wait.h"
 #include "os/random.h"
 #include "os/watchdog.h"
 #include "session/audit/audit.h"
+#include "session/monitor/session_log.h"
 #include "session/notify/notify.h"
 #include "session/open_query.h"
 #include "session/route/delegation.h"
@@ -292,6 +294,7 @@ int64_t session_deadline_ns(const Session *session)
     int64_t statement_ns =
         MIN(atomic_load(&session->statement_deadline_ns), atomic_load(&session->lock_deadline_ns));
 
+    statement_ns = MIN(statement_ns, session_log_deadline_ns(session));
     return MIN(statement_ns, session_transaction_deadline_ns(session));
 }
 
@@ -302,6 +305,7 @@ int64_t session_transaction_deadline_ns(const Session *session)
 
 void session_cancel_overdue(Session *session, int64_t now_ns)
 {
+    session_log_overdue(session, now_ns);
     if (atomic_load(&session->lock_deadline_ns) <= now_ns) {
         session_set_deadline(&session->lock_deadline_ns, INT64_MAX);
         session_cancel(session, CANCEL_LOCK_TIMEOUT);
@@ -359,11 +363,13 @@ void session_lock_wait_begin(Session *session)
 {
     session_set_deadline(&session->lock_deadline_ns,
                          session_deadline_of(session, SETTING_LOCK_TIMEOUT));
+    session_log_wait_begin(session);
     watch_deadlines(session);
 }
 
 void session_lock_wait_end(Session *session)
 {
+    session_log_wait_end(session);
     session_set_deadline(&session->lock_deadline_ns, INT64_MAX);
 }
 
@@ -449,6 +455,7 @@ static void start_run(Session *session, Str text, const AstNode *ast)
     session->info.statement_start_us = session->now_us;
     activity_run(session->activity, text);
     session_audit_statement(session);
+    session_log_statement(session, ast, text);
     if (session->txn == NULL) /* it may begin one */
         session_set_deadline(&session->transaction_deadline_ns,
                              session_deadline_of(session, SETTING_TRANSACTION_TIMEOUT));
@@ -457,6 +464,7 @@ static void start_run(Session *session, Str text, const AstNode *ast)
 
 static void free_run(Session *session)
 {
+    session_log_wait_end(session);
     session_run_free(&session->request.run);
     tenancy_end_statement(&session->tenancy);
     session->request.running = false;
@@ -681,10 +689,13 @@ static bool commit_blocks(const Session *session)
     return session->routing.context.enabled && session->txn && txn_commit_blocks(session->txn);
 }
 
-/* Deferred checks wait for locks in place. In a block, only a transaction command runs them. */
+/* Deferred checks wait for locks in place, and other servers commit. In a block, only a transaction
+ * command runs them. */
 static bool may_check_deferred(const Session *session)
 {
-    return session->block != BLOCK_EXPLICIT && session_has_deferred(session);
+    return session->block != BLOCK_EXPLICIT &&
+           (session_has_deferred(session) ||
+            remote_transactions_have_writes(session->info.remotes));
 }
 
 /* A Bind, and a Sync inside a block, neither commit nor read. */

@@ -67,6 +67,8 @@ typedef struct SessionSink {
     Status (*portal_suspended)(void *arg, Ctx *ctx);
     void (*notice)(void *arg, NoticeLevel level, const char *sqlstate, const char *message,
                    const char *detail, const char *hint);
+    /* A line for the server's log; the statement may be absent. Any thread. May be NULL. */
+    void (*log)(void *arg, const char *message, Str statement);
     /* A setting that clients follow has changed. */
     void (*parameter)(void *arg, const char *name, const char *value);
     /* COPY … FROM STDIN begins / COPY … TO STDOUT begins: format 0 text, 1 binary. */

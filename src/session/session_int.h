@@ -176,7 +176,9 @@ struct Session {
     _Atomic(CancelReason) cancel_reason;
     _Atomic int64_t statement_deadline_ns, transaction_deadline_ns; /* INT64_MAX: none */
     _Atomic int64_t lock_deadline_ns; /* INT64_MAX: none, or no wait */
-    struct Watchdog *watchdog;        /* NULL until options.keeps_time needs it */
+    /* For log_lock_waits: when the wait began, and when it is reported. 0: there is none. */
+    _Atomic int64_t lock_began_ns, lock_report_ns;
+    struct Watchdog *watchdog; /* NULL until options.keeps_time needs it */
     bool waits_for_lock;
     struct Replay *replay;          /* session_replay.h */
     uint32_t careful, careful_left; /* session_concurrency.h: transactions that lock as they go */
@@ -250,6 +252,8 @@ Status session_check_failed(Session *session, const AstNode *ast);
 /* session_utility.c: statements that need no plan. */
 RunAnswer session_utility(Session *session, Run *run, bool on_pool);
 void session_apply_settings(Session *session);
+/* Checks the values that need more than the table's checks. */
+Status session_check_setting(Session *session, SettingId id, Str value);
 void session_reset_settings(Session *session); /* RESET ALL */
 
 Status session_set_modes(Session *session, const AstSet *ast);

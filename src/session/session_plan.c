@@ -10,8 +10,10 @@
 #include "catalog/acl.h"
 #include "os/file_wait.h"
 #include "session/custom_plan.h"
+#include "session/monitor/observed.h"
 #include "session/session_spot.h"
 #include "sql/cypher/graph.h"
+#include "sql/hint/hints.h"
 #include "sql/ident.h"
 #include "sql/optimise/first_rows.h"
 #include "sql/optimise/partition_trial.h"
@@ -84,6 +86,15 @@ static void resolve_search_path(Session *session)
     scope_close(scope);
 }
 
+static uint32_t disabled_methods(const Settings *settings)
+{
+    uint32_t disabled = 0;
+
+    for (const MethodSetting *row = method_settings; row->method; row++)
+        disabled |= settings_bool(settings, row->setting) ? 0 : row->method;
+    return disabled;
+}
+
 static PlannerSettings planner_settings(const Session *session)
 {
     const Settings *settings = session->settings;
@@ -93,6 +104,7 @@ static PlannerSettings planner_settings(const Session *session)
         .fragment_rows = (int32_t)settings_int(settings, SETTING_FRAGMENT_ROWS),
         .operator_kib = (uint32_t)MIN(
             (session->tenancy.memory_bytes / TENANT_OPERATORS + 1023) / 1024, (size_t)UINT32_MAX),
+        .disabled = disabled_methods(settings),
         .fast_paths = (FastPaths)settings_int(settings, SETTING_FAST_PATHS),
         .refuses_policies = !settings_bool(settings, SETTING_ROW_SECURITY),
         .reads_past = session->plans_past,
@@ -101,12 +113,26 @@ static PlannerSettings planner_settings(const Session *session)
         .as_written = !settings_bool(settings, SETTING_OPTIMISER)};
 }
 
-static void check_prepared_cypher(Session *session)
+static uint64_t hash_attached_hints(const Settings *settings)
+{
+    uint64_t hash = 0;
+    Str name, value;
+
+    for (uint32_t i = 0; settings_custom_at(settings, i, &name, &value); i++) {
+        if (value.len && hints_are_in_setting(name))
+            hash = hash_combine(hash, hash_combine(hash_str(name), hash_str(value)));
+    }
+    return hash;
+}
+
+/* Plans depend on these custom settings too. */
+static void check_custom_settings(Session *session)
 {
     Str graph = settings_custom(session->settings, STR(PREPARED_GRAPH));
     Str query = settings_custom(session->settings, STR(PREPARED_CYPHER));
     uint64_t hash = graph.len && query.len ? hash_combine(hash_str(graph), hash_str(query)) : 0;
 
+    hash ^= hash_attached_hints(session->settings);
     session->plan_generation += hash != session->prepared_cypher;
     session->prepared_cypher = hash;
 }
@@ -121,13 +147,13 @@ void session_check_names(Session *session)
         session->role, settings.join_collapse_limit,
         settings.as_written | settings.refuses_policies << 1 | settings.verifies << 2 |
             settings.reads_past << 3 | session->info.is_postgres_18 << 4 |
-            settings.fast_paths << 5 | settings.underestimates << 7,
+            settings.fast_paths << 5 | settings.underestimates << 7 | settings.disabled << 8,
         (uint32_t)settings.fragment_rows, settings.operator_kib};
     StrMap *epochs = session->nested.epochs;
 
     session_refresh_role_names(session);
     resolve_search_path(session);
-    check_prepared_cypher(session);
+    check_custom_settings(session);
     memcpy(words + 5, session->search_path, session->search_path_count * sizeof(Oid));
     /* Numbered, not counted up: plans stay valid across a call that switches the role and back. */
     Str key = {(const char *)words, (5 + session->search_path_count) * sizeof *words};
@@ -237,7 +263,12 @@ Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **pa
 
     session_bind_env(session, &env, *params, *params_count);
     env.text = text;
-    return plan_statement(session, &env, ast, params, params_count, out);
+    TrackedWork work = session_track_begin(session, ast, true);
+    Status st = plan_statement(session, &env, ast, params, params_count, out);
+
+    if (st == OK && !session->nested.frame)
+        session_track_end(session, &work, env.running, 0);
+    return st;
 }
 
 Status session_plan_for_copy(Session *session, const AstNode *ast, Str text, PlannedStatement *out)
@@ -260,7 +291,12 @@ Status session_plan_prepared(Session *session, const Prepared *prepared, SqlType
     session_bind_env_for(session, &env, prepared);
     env.text = prepared->text;
     env.may_outline = custom_plan_may_outline(session, prepared);
-    return plan_statement(session, &env, prepared->statement->body, params, params_count, out);
+    TrackedWork work = session_track_begin(session, prepared->statement->body, true);
+    Status st = plan_statement(session, &env, prepared->statement->body, params, params_count, out);
+
+    if (st == OK)
+        session_track_end(session, &work, session_prepared_text(prepared), 0);
+    return st;
 }
 
 void session_plan_free(PlannedStatement *plan)

@@ -6,6 +6,7 @@
 #include "session/session_replay.h"
 #include "exec/incremental/incremental.h"
 
+#include "foreign/remote.h"
 #include "session/session_concurrency.h"
 
 #include "base/hash.h"
@@ -217,7 +218,8 @@ bool replay_is_possible(Session *session, bool at_commit)
     bool has_lost_conflict = error->status == E_SERIALIZATION_FAILURE && replay_is_wanted(session);
 
     if (!(has_lost_conflict || (!at_commit && has_lost_set_leader(session))) ||
-        session->savepoints || replay->attempts >= ATTEMPTS_MAX || atomic_load(&session->cancel))
+        remote_transactions_effects(session->info.remotes) || session->savepoints ||
+        replay->attempts >= ATTEMPTS_MAX || atomic_load(&session->cancel))
         return false;
     replay->at_commit = at_commit;
     replay->message = str_copy(session->txn_scope, str_from(error->message));

@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "bucket/bucket.h"
 #include "exec/demand/stream.h"
+#include "foreign/remote.h"
 #include "os/file_wait.h"
 #include "session/audit/audit.h"
 #include "session/open_query.h"
@@ -652,7 +653,8 @@ RunAnswer session_run(Session *session, Run *run, bool on_pool)
     if (!on_pool && session->txn &&
         ((txn_is_spread(session->txn) && !may_park(session, run->ast)) ||
          (ast_is(run->ast, AST_TRANSACTION) &&
-          (session_has_deferred(session) || session->nested.open_queries))))
+          (session_has_deferred(session) || session->nested.open_queries ||
+           remote_transactions_have_writes(session->info.remotes)))))
         return RUN_POOL;
     RunAnswer answer;
 

@@ -9,6 +9,7 @@
 #include "catalog/acl.h"
 #include "catalog/types/collation.h"
 #include "sql/cypher/graph.h"
+#include "sql/hint/hints.h"
 #include "txn/read_only.h"
 #include "types/datetime.h"
 
@@ -52,8 +53,7 @@ static Status check_encoding(Session *session, Str name)
     return OK;
 }
 
-/* Values that need more than the table's checks. */
-static Status check_value(Session *session, SettingId id, Str value)
+Status session_check_setting(Session *session, SettingId id, Str value)
 {
     TypeIoContext io = session->io;
 
@@ -200,7 +200,8 @@ static Status set_custom(Session *session, Str name, Str value, bool local)
     }
     remember(session, local);
     settings_set_custom(session->settings, name, value);
-    if (str_equal_nocase(name, STR(PREPARED_GRAPH)) || str_equal_nocase(name, STR(PREPARED_CYPHER)))
+    if (str_equal_nocase(name, STR(PREPARED_GRAPH)) ||
+        str_equal_nocase(name, STR(PREPARED_CYPHER)) || hints_are_in_setting(name))
         session->search_path_stale = true;
     session->info.generation++;
     if (!local && session->settings_after)
@@ -286,7 +287,7 @@ Status session_set(Session *session, Str name, Str value, bool local)
     if (setting_info(id)->privileged && !acl_is_superuser(session->catalog, session->role))
         FAIL(&session->ctx, E_INSUFFICIENT_PRIVILEGE, "permission denied to set parameter \"%s\"",
              setting_info(id)->name);
-    TRY(check_value(session, id, value));
+    TRY(session_check_setting(session, id, value));
     if (id == SETTING_READ_TIMESTAMP)
         TRY(session_past_value(session, value, &value));
     remember(session, local);
@@ -389,6 +390,9 @@ const char *session_setting_value(Session *session, Scope *scope, SettingId id)
         return settings_string(session->settings, SETTING_ARCHIVE).len ? "on" : "off";
     case SETTING_LC_COLLATE: return str_to_c(scope, own_locale(session).collate);
     case SETTING_LC_CTYPE: return str_to_c(scope, own_locale(session).ctype);
+    case SETTING_TCP_KEEPALIVES_IDLE:
+    case SETTING_TCP_KEEPALIVES_INTERVAL: /* PostgreSQL shows these without a unit */
+        return str_to_c(scope, settings_plain(session->settings, scope, id));
     case SETTING_IS_SUPERUSER:
         return acl_is_superuser(session->catalog, session->role) ? "on" : "off";
     default: return str_to_c(scope, settings_show(session->settings, scope, id));

@@ -371,6 +371,17 @@ static Status finish_with_temp(Session *session, Timestamp *durable_ts, bool *wa
     return st;
 }
 
+/* There is no two-phase commit with other servers. They commit last before this one. */
+static Status commit_remotes(Session *session, bool prepares)
+{
+    if (!remote_transactions_have_writes(session->info.remotes))
+        return OK;
+    if (prepares)
+        return error_raise(&session->ctx, E_FEATURE_NOT_SUPPORTED,
+                           "cannot PREPARE a transaction that has written to foreign tables");
+    return remote_transactions_commit(&session->ctx, session->info.remotes);
+}
+
 /* Commits, or prepares under a name. Without `waits`, it returns when that is durable. */
 static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
 {
@@ -385,7 +396,8 @@ static Status end_txn(Session *session, PreparedInfo *prepared, bool *waits)
         notify_check(&session->ctx, session->notify, prepared != NULL) != OK ||
         (prepared ? session_audit_prepared(session, prepared->name, AUDIT_PREPARED,
                                            &prepared->audit_entry)
-                  : session_audit_store(session)) != OK) {
+                  : session_audit_store(session)) != OK ||
+        commit_remotes(session, prepared != NULL) != OK) {
         st = session->ctx.error.status;
         ASSERT(st != OK); /* a check that asked for the pool would lose the transaction unnoticed */
         if (session->block != BLOCK_EXPLICIT || !move_can_take(session))
@@ -440,6 +452,30 @@ void session_txn_abort(Session *session)
     session->waits_for_lock = session->has_start = false;
     keep_settings(session, session->settings_before, session->settings_after);
     back_to_defaults(session);
+}
+
+void session_set_savepoints(Session *session, Savepoint *innermost)
+{
+    session->savepoints = innermost;
+    if (session->info.remotes)
+        remote_transactions_set_depth(session->info.remotes, innermost ? innermost->depth : 0,
+                                      false);
+}
+
+void session_push_savepoint(Session *session, Savepoint *savepoint)
+{
+    savepoint->mark = txn_savepoint(session->txn);
+    savepoint->read_only = session->read_only;
+    savepoint->outer = session->savepoints;
+    savepoint->depth = savepoint->outer ? savepoint->outer->depth + 1 : 1;
+    session_set_savepoints(session, savepoint);
+}
+
+void session_undo_remote_writes(Session *session, Savepoint *savepoint)
+{
+    ASSERT(savepoint->depth > 0);
+    if (session->info.remotes)
+        remote_transactions_set_depth(session->info.remotes, savepoint->depth - 1, true);
 }
 
 static void roll_back_to(Session *session, TxnSavepoint mark, void (*undo)(Txn *, TxnSavepoint))
@@ -598,10 +634,7 @@ static RunAnswer savepoint_statement(Session *session, const AstTransaction *sta
     if (statement->kind == AST_TX_SAVEPOINT) {
         savepoint = scope_new(session->txn_scope, Savepoint);
         savepoint->name = str_copy(session->txn_scope, statement->savepoint);
-        savepoint->mark = txn_savepoint(session->txn);
-        savepoint->read_only = session->read_only;
-        savepoint->outer = session->savepoints;
-        session->savepoints = savepoint;
+        session_push_savepoint(session, savepoint);
         return RUN_OK;
     }
     if (session->block == BLOCK_FAILED && !session->savepoints && session->routing.savepoints_lost)
@@ -615,13 +648,14 @@ static RunAnswer savepoint_statement(Session *session, const AstTransaction *sta
     }
     if (statement->kind == AST_TX_RELEASE) {
         session_settings_release(session, savepoint);
-        session->savepoints = savepoint->outer;
+        session_set_savepoints(session, savepoint->outer);
         return RUN_OK;
     }
     session_close_cursors_since(session, savepoint);
     session_settings_rollback(session, savepoint);
     roll_back_to(session, savepoint->mark, txn_rollback_to);
-    session->savepoints = savepoint;
+    session_undo_remote_writes(session, savepoint);
+    session_set_savepoints(session, savepoint);
     session->block = BLOCK_EXPLICIT;
     return RUN_OK;
 }

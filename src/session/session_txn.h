@@ -13,11 +13,19 @@ struct Savepoint {
     Savepoint *outer;
     Str name;
     TxnSavepoint mark;
+    uint32_t depth; /* 1 for the outermost */
     bool read_only;
     /* As they were when it was made; NULL: not changed since, or an inner one has them. */
     Settings *settings;
     Settings *settings_after;
 };
+
+/* Fills in a new savepoint, apart from its name, and makes it the innermost. */
+void session_push_savepoint(Session *session, Savepoint *savepoint);
+/* Releases those inside it. NULL releases all. */
+void session_set_savepoints(Session *session, Savepoint *innermost);
+/* Undoes the writes to foreign tables since the savepoint. session_set_savepoints must follow. */
+void session_undo_remote_writes(Session *session, Savepoint *savepoint);
 
 #define CHOICE_READ_UNCOMMITTED 3 /* among the values of transaction_isolation */
 

@@ -28,6 +28,7 @@
 #include "session/routine/event.h"
 #include "session/run/lifecycle.h"
 #include "session/session_snapshot.h"
+#include "session/system/stored_settings.h"
 #include "session/table_locks.h"
 #include "sql/set_form.h"
 #include "storage/compaction/storage_vacuum.h"

@@ -104,6 +104,20 @@ typedef struct AstSet {
     AstTransactionModes modes;
 } AstSet;
 
+typedef struct AstAlterSystem {
+    AstNode node;
+    AstSet *set;
+} AstAlterSystem;
+
+/* CREATE RULE ... DO INSTEAD NOTHING, without a condition. */
+typedef struct AstRule {
+    AstNode node;
+    bool replace;
+    Str name;
+    AstTableRef *table;
+    char event; /* as in pg_rewrite.ev_type */
+} AstRule;
+
 typedef enum AstSetForm {
     AST_SET_SCALAR,     /* one value; 22023 for more */
     AST_SET_LIST,       /* any number: DateStyle */

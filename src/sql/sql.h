@@ -10,9 +10,21 @@
 #include "sql/plan/plan.h"
 #include "types/io.h"
 
+/* What a setting enable_... or a hint can tell the planner to avoid. */
+typedef enum PlannerMethod {
+    PLANNER_SEQ_SCAN = 1 << 0,
+    PLANNER_INDEX_SCAN = 1 << 1,
+    PLANNER_HASH_JOIN = 1 << 2,
+    PLANNER_NESTED_LOOP = 1 << 3,
+    PLANNER_PRUNING = 1 << 4,
+    PLANNER_HINTS = 1 << 5,
+} PlannerMethod;
+
 /* What binding a statement may look at. */
 typedef struct PlannerSettings {
     FastPaths fast_paths;
+    uint32_t disabled;            /* bits of PlannerMethod */
+    const struct Hints *hints;    /* of the statement (sql/hint/hints.h); may be NULL */
     uint32_t join_collapse_limit; /* JOINs of more relations keep their order; 0: none do */
     bool as_written;              /* not optimised */
     bool verifies;                /* the plan is checked after every rewrite */

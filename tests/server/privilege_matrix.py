@@ -102,6 +102,8 @@ STATEMENTS = {
     "CREATE_CAST": each("CREATE CAST ({} AS date) WITH INOUT", "s.e", "int"),
     "CREATE_TRIGGER": ["CREATE TRIGGER new AFTER INSERT ON s.t EXECUTE FUNCTION s.fire()",
                        "DROP TRIGGER g ON s.whole", "ALTER TABLE s.whole DISABLE TRIGGER g"],
+    "RULE": ["CREATE RULE new AS ON DELETE TO s.t DO INSTEAD NOTHING"],
+    "ALTER_SYSTEM": [("ALTER SYSTEM RESET work_mem",)],
     "POLICY": ["CREATE POLICY new ON s.t USING (true)", "CREATE POLICY new ON s.v USING (true)",
                "ALTER POLICY p ON s.guarded USING (false)", "ALTER POLICY p ON s.guarded RENAME TO new",
                "DROP POLICY p ON s.guarded", "COMMENT ON POLICY p ON s.guarded IS 'x'",

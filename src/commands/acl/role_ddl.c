@@ -168,6 +168,9 @@ static Status set_password(Ddl *d, const AstOption *option, Role *role)
     if (text.len == 0)
         ddl_notice(d, "00000", "empty string is not a valid password, clearing password");
     TRY(password_accept(d->ctx, d->scope, text, &role->password));
+    if (password_is_md5(role->password))
+        ddl_notice(d, "01P01",
+                   "an MD5 password works only under authentication rules with the method md5");
 done:
     return st;
 }

@@ -24,6 +24,7 @@
 #include "commands/introspect/describe_int.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/routine/definition.h"
+#include "commands/rule/rule_ddl.h"
 #include "commands/security/security_ddl.h"
 #include "commands/stored/stored.h"
 #include "exec/referential/foreign_key_sql.h"
@@ -686,9 +687,11 @@ static Status describe_any(Describe *call)
     if (object) {
         RowType row = catalog_row_type(call->catalog, catalog_object_type(object));
         call->found = true;
-        strbuf_append_c(&call->out, is_default                          ? "default value for "
-                                    : arg_number(call, 0) == PG_REWRITE ? "rule _RETURN on "
-                                                                        : "");
+        strbuf_append_c(&call->out,
+                        is_default ? "default value for "
+                        : arg_number(call, 0) == PG_REWRITE && object->kind != OBJECT_REWRITE_RULE
+                            ? "rule _RETURN on "
+                            : "");
         for (uint32_t i = 0; i < row.count; i++) {
             if (row.columns[i].id + 1 == attnum)
                 strbuf_printf(&call->out, "column %s of ", row.columns[i].name.ptr);
@@ -792,14 +795,13 @@ done:
 /* A view's rule has the view's oid. */
 static Status describe_rule(Describe *call)
 {
-    const Object *view = catalog_by_oid(call->catalog, (Oid)call->args[0].int64);
+    const Object *object = catalog_by_oid(call->catalog, (Oid)call->args[0].int64);
 
-    if (view == NULL)
+    if (object == NULL)
         return OK;
-    strbuf_append_c(&call->out, "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO ");
-    ddl_append_name(&call->out, call->env, view);
-    strbuf_append_c(&call->out, " DO INSTEAD ");
-    return describe_view(call);
+    ddl_append_rule(&call->out, call->env, object, arg_pretty(call));
+    call->found = object->kind == OBJECT_REWRITE_RULE;
+    return call->found ? OK : describe_view(call);
 }
 
 /* A built-in function, as pg_proc lists it. */

@@ -4,6 +4,7 @@
 // stores. See definition.h.
 #include "commands/routine/definition.h"
 
+#include "catalog/external/external.h"
 #include "catalog/routine/language.h"
 #include "commands/routine/routine_ddl.h"
 #include "commands/stored/stored.h"
@@ -237,6 +238,22 @@ static void append_transition(StrBuf *out, const char *side, Str name)
     sql_quote_identifier(out, name);
 }
 
+/* The function of an extension lies in that extension's schema. */
+static void append_built_in(StrBuf *out, const BindEnv *env, const FuncInfo *function)
+{
+    const Object *extension =
+        function->extension ? catalog_extension(env->catalog, function->extension) : NULL;
+    bool is_visible = extension == NULL;
+
+    for (uint32_t i = 0; extension && i < env->search_path_count; i++)
+        is_visible |= env->search_path[i] == extension->schema;
+    if (!is_visible) {
+        sql_quote_identifier(out, catalog_by_oid(env->catalog, extension->schema)->name);
+        strbuf_append_char(out, '.');
+    }
+    strbuf_append_c(out, function->name);
+}
+
 Status definition_of_trigger(DefinitionRequest *r, const Trigger *trigger)
 {
     Status st = OK;
@@ -279,7 +296,7 @@ Status definition_of_trigger(DefinitionRequest *r, const Trigger *trigger)
     if (function)
         definition_append_name(out, r->env, function, false);
     else
-        strbuf_append_c(out, func_by_oid(trigger->function)->name);
+        append_built_in(out, r->env, func_by_oid(trigger->function));
     strbuf_append_char(out, '(');
     for (uint32_t i = 0; i < trigger->args_count; i++) {
         strbuf_append_c(out, i ? ", " : "");

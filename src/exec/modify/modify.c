@@ -360,8 +360,10 @@ Status build_modify(Query *query, const Plan *plan, Stage *to)
         goto done;
     }
     self->plan = plan;
-    self->joins = modify->kind != MODIFY_INSERT && modify->table->object.kind == OBJECT_TABLE &&
-                  modify->has_join;
+    self->joins =
+        modify->kind != MODIFY_INSERT && (modify->table->object.kind == OBJECT_TABLE
+                                              ? modify->has_join
+                                              : modify->triggers && modify->triggers->foreign);
     Stage *entry = stage_init(query, &self->stage, &modify_ops, NULL, true);
     query_add_step(query, modify_prepare, &self->stage);
     /* A routine sees the rows written before its call; the statement itself does not. */

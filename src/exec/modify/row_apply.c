@@ -2,6 +2,7 @@
 //
 // Applies changes for INSERT, UPDATE, DELETE, MERGE and COPY. With BEFORE ROW triggers each row is
 // written before the next trigger runs (but see row_hold.h); otherwise whole batches are.
+#include "exec/modify/row_foreign.h"
 #include "exec/modify/row_hold.h"
 #include "exec/trigger/trigger.h"
 #include "storage/table/table_each.h"
@@ -81,6 +82,8 @@ Status row_writer_before(RowWriter *writer, ModifyKind kind, Batch *row)
 
     if (!row_writer_has_before(writer, kind))
         return OK;
+    if (writer->plan->triggers->foreign)
+        return row_foreign_write(writer, row);
     const RowWriter *top = writer->routed_by ? writer->routed_by : writer;
     bool is_new = kind == MODIFY_INSERT && top->plan->kind == MODIFY_INSERT;
 

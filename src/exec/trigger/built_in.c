@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The trigger functions of pg_catalog: suppress_redundant_updates_trigger, tsvector_update_trigger
-// and tsvector_update_trigger_column. The session's thread.
+// and tsvector_update_trigger_column, and the extension moddatetime. The session's thread.
 #include "exec/trigger/trigger.h"
+#include "func/datum_kernel.h"
 #include "func/search/search.h"
 #include "types/compare.h"
 
-enum { SUPPRESS_REDUNDANT_OID = 1291, TSVECTOR_UPDATE_OID = 3752 };
+enum { SUPPRESS_REDUNDANT_OID = 1291, TSVECTOR_UPDATE_OID = 3752, MODDATETIME_OID = 15104 };
 
 static bool is_redundant(const TriggerFiring *firing)
 {
@@ -77,6 +78,29 @@ done:
     return st;
 }
 
+static Status set_modification_time(FuncCall *call, TriggerFiring *firing)
+{
+    Status st = OK;
+    Datum now = {.type = sql_type(OID_TIMESTAMPTZ), .int64 = call->session->transaction_start_us};
+    StrBuf *text = kernel_buffer(call);
+    TypeIoContext io = *call->io;
+    uint32_t at;
+
+    if (firing->trigger->args_count != 1)
+        FAIL(call->ctx, E_INVALID_PARAMETER_VALUE, "the argument of moddatetime must be a column");
+    if (find_column(call->ctx, firing, 0, OID_TIMESTAMP, &at) != OK) {
+        error_clear(call->ctx);
+        TRY(find_column(call->ctx, firing, 0, OID_TIMESTAMPTZ, &at));
+    }
+    /* By way of text, the column's precision applies, and a timestamp gets the local time. */
+    io.date_style = DATE_STYLE_ISO;
+    type_output_datum(text, &now, &io);
+    TRY(type_input(call->ctx, call->scope, firing->shape->columns[at].type, strbuf_str(text), &io,
+                   &firing->result[at]));
+done:
+    return st;
+}
+
 Status trigger_fire_built_in(const ScalarEnv *env, TriggerFiring *firing)
 {
     const Trigger *trigger = firing->trigger;
@@ -87,15 +111,18 @@ Status trigger_fire_built_in(const ScalarEnv *env, TriggerFiring *firing)
                      .func = func_by_oid(trigger->function),
                      .session = env->session};
     bool suppresses = trigger->function == SUPPRESS_REDUNDANT_OID;
+    bool only_updates = suppresses || trigger->function == MODDATETIME_OID;
 
     if ((trigger->type & TRIGGER_TIMING) != (TRIGGER_ROW | TRIGGER_BEFORE) ||
-        (firing->event != TRIGGER_UPDATE && (suppresses || firing->event != TRIGGER_INSERT)))
+        (firing->event != TRIGGER_UPDATE && (only_updates || firing->event != TRIGGER_INSERT)))
         return error_raise(env->ctx, E_TRIGGER_PROTOCOL, "%s must be fired BEFORE %s FOR EACH ROW",
-                           call.func->name, suppresses ? "UPDATE" : "INSERT OR UPDATE");
+                           call.func->name, only_updates ? "UPDATE" : "INSERT OR UPDATE");
     firing->result = NULL;
     if (suppresses && is_redundant(firing))
         return OK;
     firing->result = scope_new_array(env->scope, Datum, firing->shape->count + 1);
     memcpy(firing->result, firing->rows[TRIGGER_NEW_ROW], firing->shape->count * sizeof(Datum));
+    if (trigger->function == MODDATETIME_OID)
+        return set_modification_time(&call, firing);
     return suppresses ? OK : update_tsvector(&call, firing);
 }

@@ -11,7 +11,7 @@
 typedef struct Login {
     bool exists;
     bool expired; /* VALID UNTIL is over */
-    Str password; /* a SCRAM verifier; empty: none */
+    Str password; /* a verifier (catalog/password.h); empty: none */
 } Login;
 void node_find_login(Node *node, Scope *scope, Str user, Login *out);
 /* Directly or through others; false for names that do not exist. */

@@ -6,8 +6,10 @@
 
 #include "monitor/cluster_activity.h"
 #include "monitor/vacate.h"
+#include "os/clock.h"
 #include "session/monitor/figures.h"
 #include "session/session_int.h"
+#include "sql/statement.h"
 #include "sql/text_hash.h"
 
 MonitoredNode node_monitored(Node *node)
@@ -108,49 +110,82 @@ Status session_write_running(Session *session, Ctx *ctx, RowWriter *writer)
 
 // --- pg_stat_statements -------------------------------------------------------------------------
 
-/* The text of the statement that has run, without its neighbours. */
-static Str text_of(const Session *session, uint64_t **hash)
+/* The text of the simple query's statement that has run, without its neighbours. */
+static Str running_text(const Request *request)
 {
-    const Request *request = &session->request;
-    Prepared *prepared = request->run.held;
-    const AstStatement *statement;
-    Str text;
+    const AstStatement *statement = (const AstStatement *)request->statements.items[request->at];
 
-    *hash = NULL;
-    if (prepared) {
-        *hash = &prepared->text_hash;
-        statement = prepared->statement;
-        text = prepared->text;
-    } else {
-        statement = (const AstStatement *)request->statements.items[request->at];
-        text = request->text;
-    }
-    return str_make(text.ptr + statement->start, statement->length);
+    return str_make(request->text.ptr + statement->start, statement->length);
+}
+
+/* The choices of pg_stat_statements.track, in their order. */
+enum { TRACK_NONE, TRACK_TOP, TRACK_ALL };
+
+static bool is_tracked(const Session *session, const AstNode *ast, bool is_nested)
+{
+    return settings_int(session->settings, SETTING_PG_STAT_STATEMENTS_TRACK) >=
+               (is_nested ? TRACK_ALL : TRACK_TOP) &&
+           (statement_is_planned(ast->kind) ||
+            settings_bool(session->settings, SETTING_PG_STAT_STATEMENTS_TRACK_UTILITY));
+}
+
+static StatementTally one_run(const Session *session, uint64_t hash, int64_t ns)
+{
+    double ms = (double)ns / 1e6;
+
+    return (StatementTally){.hash = hash,
+                            .role = session->role,
+                            .database = session->database,
+                            .calls = 1,
+                            .total_ms = ms,
+                            .least_ms = ms,
+                            .most_ms = ms,
+                            .mean_ms = ms};
 }
 
 void session_count_statement(Session *session, int64_t ns)
 {
-    uint64_t *known;
-    double ms = (double)ns / 1e6;
+    const Request *request = &session->request;
+    Prepared *prepared = request->run.held;
 
-    if (settings_int(session->settings, SETTING_PG_STAT_STATEMENTS_TRACK) == 0)
+    if (!is_tracked(session, prepared ? prepared->statement->body : request->run.ast, false))
         return;
-    Str text = text_of(session, &known);
-    uint64_t hash = known && *known ? *known : sql_text_hash(text);
-    if (known)
-        *known = hash;
-    StatementTally run = {.hash = hash,
-                          .role = session->role,
-                          .database = session->database,
-                          .calls = 1,
-                          .rows = session->request.run.rows,
-                          .temp_read_bytes = session->tenancy.temp.read_bytes,
-                          .temp_written_bytes = session->tenancy.temp.written_bytes,
-                          .total_ms = ms,
-                          .least_ms = ms,
-                          .most_ms = ms,
-                          .mean_ms = ms};
+    Str text = prepared ? session_prepared_text(prepared) : running_text(request);
+    uint64_t hash = prepared && prepared->text_hash ? prepared->text_hash : sql_text_hash(text);
+    StatementTally run = one_run(session, hash, ns);
+
+    if (prepared)
+        prepared->text_hash = hash;
+    run.rows = session->request.run.rows;
+    run.temp_read_bytes = session->tenancy.temp.read_bytes;
+    run.temp_written_bytes = session->tenancy.temp.written_bytes;
     statement_stats_note(session->node->statements, &session->tally, &run, text);
+}
+
+TrackedWork session_track_begin(const Session *session, const AstNode *ast, bool is_plan)
+{
+    bool is_nested = session->nested.frame != NULL;
+
+    if (!is_tracked(session, ast, is_nested) ||
+        (is_plan && !settings_bool(session->settings, SETTING_PG_STAT_STATEMENTS_TRACK_PLANNING)))
+        return (TrackedWork){0};
+    return (TrackedWork){.began_ns = clock_mono_ns(),
+                         .is_plan = is_plan,
+                         .temp_read_bytes = session->tenancy.temp.read_bytes,
+                         .temp_written_bytes = session->tenancy.temp.written_bytes};
+}
+
+void session_track_end(Session *session, const TrackedWork *work, Str text, uint64_t rows)
+{
+    if (work->began_ns == 0 || text.len == 0)
+        return;
+    StatementTally run = one_run(session, sql_text_hash(text), clock_mono_ns() - work->began_ns);
+
+    run.is_nested = session->nested.frame != NULL;
+    run.rows = rows;
+    run.temp_read_bytes = session->tenancy.temp.read_bytes - work->temp_read_bytes;
+    run.temp_written_bytes = session->tenancy.temp.written_bytes - work->temp_written_bytes;
+    statement_stats_add(session->node->statements, &run, work->is_plan, text);
 }
 
 Status session_write_statements(Session *session, Ctx *ctx, RowWriter *writer)
@@ -164,8 +199,20 @@ Status session_write_statements(Session *session, Ctx *ctx, RowWriter *writer)
     return st == OK ? statement_stats_write(ctx, stats, &asks, writer) : st;
 }
 
-Status session_reset_statements(Session *session, FuncCall *call, const Datum *arg UNUSED,
+Status session_write_statements_info(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
+{
+    statement_stats_write_info(session->node->statements, writer);
+    return OK;
+}
+
+Status session_reset_statements(Session *session, FuncCall *call, const Datum *arg,
                                 Datum *out UNUSED)
 {
-    return cluster_figures_reset_statements(call->ctx, call->scope, session_figures(session));
+    StatementFilter filter = {.role = call->args_count > 0 ? (Oid)arg[0].int64 : 0,
+                              .database = call->args_count > 1 ? (Oid)arg[1].int64 : 0,
+                              .hash = call->args_count > 2 ? (uint64_t)arg[2].int64 : 0};
+
+    statement_stats_tell(session->node->statements, &session->tally);
+    return cluster_figures_reset_statements(call->ctx, call->scope, session_figures(session),
+                                            filter);
 }

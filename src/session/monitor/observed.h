@@ -9,6 +9,7 @@
 #include "monitor/activity.h"
 #include "monitor/replication.h"
 #include "session/session.h"
+#include "sql/ast.h"
 
 MonitoredNode node_monitored(Node *node);
 ReplicationMonitor *node_replication(Node *node);
@@ -23,6 +24,18 @@ void session_enter_activity(Session *session);
 void session_rest(Session *session);
 /* Its request has run a statement to its end, in so many nanoseconds. */
 void session_count_statement(Session *session, int64_t ns);
+
+/* The planning of a statement, or its run inside a routine, as pg_stat_statements measures it. */
+typedef struct TrackedWork {
+    int64_t began_ns; /* 0: the settings leave it out */
+    bool is_plan;
+    uint64_t temp_read_bytes, temp_written_bytes; /* of the session, when it began */
+} TrackedWork;
+
+TrackedWork session_track_begin(const Session *session, const AstNode *ast, bool is_plan);
+/* Counts work that has succeeded. */
+void session_track_end(Session *session, const TrackedWork *work, Str text, uint64_t rows);
+
 /* DdlHooks.vacate_database */
 Status session_vacate_database(void *arg, const Object *database, bool force);
 /* 42501 unless the session's role is, as of now, a superuser or has REPLICATION. */

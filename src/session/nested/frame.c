@@ -214,10 +214,8 @@ done:
 
 void nested_savepoint(Session *session, Savepoint *savepoint)
 {
-    *savepoint = (Savepoint){.outer = session->savepoints,
-                             .mark = txn_savepoint(session->txn),
-                             .read_only = session->read_only};
-    session->savepoints = savepoint;
+    *savepoint = (Savepoint){0};
+    session_push_savepoint(session, savepoint);
 }
 
 void nested_release(Session *session, Savepoint *savepoint, bool roll_back)
@@ -232,13 +230,14 @@ void nested_release(Session *session, Savepoint *savepoint, bool roll_back)
         session_settings_rollback(session, savepoint);
         txn_cancel_wait(session->txn);
         txn_rollback_to(session->txn, savepoint->mark);
+        session_undo_remote_writes(session, savepoint);
     }
     session_settings_release(session, savepoint);
     while (strmap_next(session->portals, &at, &name, &portal)) {
         if (((Portal *)portal)->savepoint == savepoint)
             ((Portal *)portal)->savepoint = savepoint->outer;
     }
-    session->savepoints = savepoint->outer;
+    session_set_savepoints(session, savepoint->outer);
 }
 
 Status nested_end_transaction(Session *session, bool commit, bool chain)

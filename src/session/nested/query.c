@@ -8,6 +8,7 @@
 #include "exec/eval/assignment.h"
 #include "exec/eval/scalar.h"
 #include "exec/point.h"
+#include "session/monitor/observed.h"
 #include "session/nested/literals.h"
 #include "session/open_query.h"
 #include "session/route/cursors.h"
@@ -191,9 +192,12 @@ static Status finish_plan(const Execution *e, NestedPlan *plan, const BindEnv *e
     if (env->planner.fast_paths != FAST_PATHS_OFF)
         compile_scalars(plan, env);
     if (plan->scalars == NULL && plan->stable_scalars == NULL) {
+        TrackedWork work = session_track_begin(session, e->query->ast, true);
+
         TRY(sql_optimise_first(&session->ctx, scope, env, session->node->storage,
                                e->first_rows ? e->first_rows : first_rows_of_query(e->query->ast),
                                statement));
+        session_track_end(session, &work, e->query->text, 0);
         plan->point = point_query_new(scope, statement, &session->info);
         plan->planning = custom_plan_assess(statement);
     }
@@ -711,8 +715,11 @@ static Status run_in_frame(Execution *e, NestedResult *result)
     NestedFrame *frame = session->nested.frame;
 
     frame->running = query;
+    TrackedWork work = session_track_begin(session, query->ast, false);
     Status st = dispatch(e, result);
     frame->running = NULL;
+    if (st == OK)
+        session_track_end(session, &work, query->text, result->count);
     if (st != OK && frame->describe && query->text.len)
         error_add_context(&session->ctx, "SQL statement \"%.*s\"", STR_ARGS(query->text));
     return st;

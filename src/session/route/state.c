@@ -286,6 +286,7 @@ static Status take_savepoints(Ctx *ctx, ByteReader *reader, Session *session)
 {
     Status st = OK;
     const Settings *initial = session_initial_settings(session);
+    uint32_t depth = 0;
     uint8_t flags;
     bool changed;
 
@@ -299,7 +300,11 @@ static Status take_savepoints(Ctx *ctx, ByteReader *reader, Session *session)
         savepoint->read_only = bytes_take_u8(reader);
         TRY(settings_take_delta(ctx, reader, initial, &savepoint->settings, &changed));
         TRY(settings_take_delta(ctx, reader, initial, &savepoint->settings_after, &changed));
+        depth++;
     }
+    for (Savepoint *at = session->savepoints; at; at = at->outer)
+        at->depth = depth--;
+    session_set_savepoints(session, session->savepoints);
 done:
     return st;
 }

@@ -4,6 +4,7 @@
 // differs from the others only in its row of paths.def. See lifecycle.h.
 #include "session/run/lifecycle.h"
 
+#include "foreign/remote.h"
 #include "os/thread.h"
 #include "session/route/delegation.h"
 #include "session/session_concurrency.h"
@@ -73,6 +74,7 @@ static void mark_attempt(Lifecycle *self)
 {
     Session *session = self->session;
 
+    self->remote_writes_mark = remote_transactions_effects(session->info.remotes);
     if (session->nested.frame) {
         self->drawn_mark = txn_drawn_count(session->txn);
         self->notices_mark = session->routing.notices.len;
@@ -162,11 +164,14 @@ static Status rewind_output(Lifecycle *self, Status st)
 {
     Ctx *ctx = &self->session->ctx;
 
-    if ((st != STATUS_RETRY && st != STATUS_LOCK_WAIT && st != STATUS_TO_POOL) ||
-        (self->ops->rewind && self->ops->rewind(self)))
+    bool runs_again = st == STATUS_RETRY || st == STATUS_LOCK_WAIT || st == STATUS_TO_POOL;
+    bool has_effects =
+        remote_transactions_effects(self->session->info.remotes) != self->remote_writes_mark;
+
+    if (!runs_again || (!has_effects && self->ops->rewind && self->ops->rewind(self)))
         return st;
     error_clear(ctx);
-    if (st == STATUS_RETRY)
+    if (st == STATUS_RETRY || has_effects)
         return lifecycle_refuse_retry(self->session);
     return error_raise(ctx, E_INTERNAL, "a statement that has sent rows cannot wait");
 }

@@ -49,6 +49,7 @@ struct Lifecycle {
     uint32_t drawn_mark; /* inside a routine: what an attempt must take back */
     size_t notices_mark;
     uint64_t random_mark;
+    uint64_t remote_writes_mark; /* of remote_transactions_effects */
 };
 
 /* Plans the statement and locks its tables, until the plan is current. Then checks that the

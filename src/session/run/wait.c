@@ -4,6 +4,7 @@
 // the lock's holder can go on. See lifecycle.h.
 #include "session/run/lifecycle.h"
 
+#include "session/monitor/session_log.h"
 #include "txn/rows/row_lock.h"
 
 Status session_wait_for_lock(Session *session, Ctx *ctx)
@@ -14,8 +15,10 @@ Status session_wait_for_lock(Session *session, Ctx *ctx)
         return STATUS_TO_POOL;
     }
     exec_pool_wait_begin(session->node->pool);
+    session_log_wait_begin(session);
     Status st =
         txn_wait_here(ctx, session->txn, session_deadline_of(session, SETTING_LOCK_TIMEOUT));
+    session_log_wait_end(session);
     exec_pool_wait_end(session->node->pool);
     return st;
 }

@@ -8,6 +8,7 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/rule/rules.h"
 #include "sql/bind/security/policies.h"
 #include "sql/bind/view_target.h"
 #include "sql/parse/parse.h"
@@ -571,6 +572,7 @@ Status bind_insert(Binder *b, const AstInsert *ast, BoundQuery *out)
     Status st = OK;
     Insert insert = {.ast = ast, .level = scope_new(b->scope, Level)};
     Plan *child = NULL;
+    bool is_void;
 
     level_init(insert.level, NULL);
     insert.level->ctes = b->ctes_around;
@@ -590,7 +592,14 @@ Status bind_insert(Binder *b, const AstInsert *ast, BoundQuery *out)
     TRY(bind_source(b, &insert, &child));
     insert.ids = ids;
     TRY(bind_generated_plan(b, insert.table, ids, &child));
+    if (ast->on_conflict) {
+        TRY(bind_refuse_rules(b, insert.table, RULE_ON_INSERT, "ON CONFLICT"));
+        TRY(bind_refuse_rules(b, insert.table, RULE_ON_UPDATE, "ON CONFLICT"));
+    }
+    TRY(bind_rules(b, insert.table, RULE_ON_INSERT, ast->returning.count > 0, &child, &is_void));
     TRY(bind_insert_plan(b, &insert, child, out));
+    if (is_void)
+        out->plan->modify.triggers = NULL;
     AstList written = need_columns(b, &insert);
     bind_view_privileges(b, insert.view, &written);
     if (ast->with)

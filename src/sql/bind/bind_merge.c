@@ -12,6 +12,7 @@
 #include "sql/bind/expr/expr_int.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/rule/rules.h"
 #include "sql/bind/security/policies.h"
 #include "sql/bind/view_target.h"
 #include "sql/plan/recheck.h"
@@ -81,6 +82,7 @@ static Status bind_target(Binder *b, Merge *m)
         if (action != AST_MERGE_NOTHING && object->kind == OBJECT_VIEW && !m->views[i])
             return bind_unsupported(b, -1, "MERGE into a view with INSTEAD OF triggers is");
     }
+    TRY(bind_refuse_rules(b, m->table, 0, "MERGE"));
     if (!modifies)
         bind_need_any_column(b, object->oid, ACL_SELECT);
     if (object->kind == OBJECT_VIEW && (!modifies || m->table->object.kind != OBJECT_TABLE ||

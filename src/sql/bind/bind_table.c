@@ -85,9 +85,12 @@ static bool find_in_schema(Binder *b, const Schema *schema, Str name, const Obje
     *view_out = system_view_shape(*view_out, sees_postgres_18(b));
     if (*view_out == NULL)
         *out = catalog_relation(b->env->catalog, schema->object.oid, name);
-    if (*out == NULL && str_is(name, "pg_stat_statements") &&
-        bind_sees_extension(b, "pg_stat_statements", schema->object.name))
-        *view_out = system_view_find(STR("pg_catalog"), name);
+    if (*out == NULL && *view_out == NULL) {
+        const SystemView *view = system_view_find(STR("pg_catalog"), name);
+
+        if (view && view->extension && bind_sees_extension(b, view->extension, schema->object.name))
+            *view_out = view;
+    }
     if (*out == NULL && *view_out == NULL)
         *view_out = system_view_of_graphs(b->env->catalog, schema->object.oid, name);
     return *out != NULL || *view_out != NULL;

@@ -5,6 +5,7 @@
 #include "sql/bind/derived/derived.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/rule/rules.h"
 #include "sql/bind/security/policies.h"
 #include "sql/bind/view_target.h"
 #include "sql/plan/recheck.h"
@@ -255,6 +256,7 @@ Status bind_update(Binder *b, const AstUpdate *ast, BoundQuery *out)
     Level *level = scope_new(b->scope, Level);
     Plan *child = NULL;
     Expr *where = NULL;
+    bool is_void;
 
     level_init(level, NULL);
     level->ctes = b->ctes_around;
@@ -268,8 +270,11 @@ Status bind_update(Binder *b, const AstUpdate *ast, BoundQuery *out)
         TRY(bind_condition(b, level, CLAUSE_WHERE, ast->where, "WHERE", &where));
         child = bind_filter(b, child, where);
     }
+    TRY(bind_rules(b, target.table, RULE_ON_UPDATE, ast->returning.count > 0, &child, &is_void));
     TRY(bind_update_plan(b, ast, level, &target, child, out));
     ASSERT(out->plan->kind == PLAN_MODIFY);
+    if (is_void)
+        out->plan->modify.triggers = NULL;
     out->plan->modify.cursor_key = bind_cursor_check(b, ast->where, where);
     bind_view_privileges(b, target.view, &ast->set);
     if (ast->with)
@@ -287,6 +292,7 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     Level *level = scope_new(b->scope, Level);
     Plan *child = NULL, *plan = plan_new(b->scope, PLAN_MODIFY, 0);
     Expr *where = NULL;
+    bool is_void;
 
     level_init(level, NULL);
     level->ctes = b->ctes_around;
@@ -300,6 +306,7 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     if (ast->where)
         TRY(bind_condition(b, level, CLAUSE_WHERE, ast->where, "WHERE", &where));
     child = bind_filter(b, child, where);
+    TRY(bind_rules(b, table, RULE_ON_DELETE, ast->returning.count > 0, &child, &is_void));
     plan->modify.kind = MODIFY_DELETE;
     plan->modify.cursor_key = bind_cursor_check(b, ast->where, where);
     plan->modify.table = table;
@@ -313,6 +320,8 @@ Status bind_delete(Binder *b, const AstDelete *ast, BoundQuery *out)
     TRY(bind_returning(b, level, &ast->returning, plan, out));
     TRY(bind_row_checks(b, &plan->modify));
     TRY(bind_change_policies(b, target.view, level->items.data[0], &plan->modify));
+    if (is_void)
+        plan->modify.triggers = NULL;
     bind_view_privileges(b, target.view, NULL);
     Extras extras = find_extras(b, level, child, &plan->modify);
     bool is_in_order = ast->from.count == 0 && extras.key_at == table->columns_count;

@@ -391,6 +391,8 @@ uint32_t bind_view_changes(Binder *b, const View *view, const bool *columns, boo
     uint32_t of_triggers = with_triggers ? changes_of_triggers(b, view) : 0;
     uint32_t automatic = TRIGGER_DELETE;
 
+    if (foreign_table_is_writable(b->env->catalog, &view->object))
+        return ALL_CHANGES;
     if (!map_one_level(b, &t))
         return of_triggers;
     bool *below = scope_new_array(b->scope, bool, t.table->columns_count + 1);

@@ -6,6 +6,7 @@
 #include "sql/optimise/condition_order.h"
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/paths.h"
+#include "sql/optimise/paths/steering.h"
 #include "sql/plan/leakproof.h"
 
 #include <math.h>
@@ -178,13 +179,15 @@ bool access_by_key(const AccessSearch *s, KeyInfo *key, AccessPath *out)
     return try_branches(s, key, out) || is_bounded;
 }
 
-void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, AccessPath *out)
+/* `penalty` is added to the cost of reading the whole table. */
+static void choose_path(Optimiser *o, const Plan *scan, const ExprList *conjuncts, double penalty,
+                        AccessPath *out)
 {
     double share, rows = table_size(o, scan->scan.table)->rows;
     AccessPath full = {.method = SCAN_FULL, .rows = rows}, path;
 
     full.served = full.used = scope_new_array(o->scope, bool, conjuncts->count + 1);
-    full.cost = full_cost(o, scan) + filters_cost(o, conjuncts, &full);
+    full.cost = full_cost(o, scan) + filters_cost(o, conjuncts, &full) + penalty;
     *out = full;
     if (conjuncts->count == 0 || paths_are_off(o))
         return;
@@ -202,6 +205,16 @@ void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, Ac
     full.cost = MIN(cost, out->cost);
     if (out->method == SCAN_FULL || cost < out->cost)
         *out = full;
+}
+
+void access_choose(Optimiser *o, const Plan *scan, const ExprList *conjuncts, AccessPath *out)
+{
+    if (steering_avoids_full_scan(o, scan)) {
+        choose_path(o, scan, conjuncts, COST_DISABLED, out);
+        if (out->cost < COST_DISABLED / 2)
+            return;
+    }
+    choose_path(o, scan, conjuncts, 0, out);
 }
 
 static void note_unknown(void *found, Expr **value)
@@ -228,8 +241,9 @@ static void add_trial(Optimiser *o, ScanPlan *scan, const AccessPath *path)
 }
 
 /* The indexes that may find the rows for the keys of a hash join. */
-static uint32_t join_indexes(Optimiser *o, const Table *table, bool allows_own_key)
+static uint32_t join_indexes(Optimiser *o, const Plan *scan, bool allows_own_key)
 {
+    const Table *table = scan->scan.table;
     uint32_t bits = 0;
 
     if (!o->statement->joins_tried || paths_are_off(o) || relation_is_sharded(table->relation_id))
@@ -237,6 +251,7 @@ static uint32_t join_indexes(Optimiser *o, const Table *table, bool allows_own_k
     for (uint32_t i = 0; i < MIN(table->indexes_count, 32); i++) {
         const Index *index = table->indexes[i];
         if (!index_is_inverted(index) && index->predicate_sql.len == 0 &&
+            steering_allows_key(o, scan, index) &&
             (index->clustered ? allows_own_key
                               : key_sorted_count(table, index) > 0 && index_is_readable(index)))
             bits |= 1u << i;
@@ -245,9 +260,9 @@ static uint32_t join_indexes(Optimiser *o, const Table *table, bool allows_own_k
 }
 
 /* Without the statistics of a table, a hash join may be chosen for keys that are few. */
-static uint32_t list_indexes(Optimiser *o, const Table *table)
+static uint32_t list_indexes(Optimiser *o, const Plan *scan)
 {
-    return o->hides_statistics ? join_indexes(o, table, true) : 0;
+    return o->hides_statistics ? join_indexes(o, scan, true) : 0;
 }
 
 double access_hidden_skew(Optimiser *o, const Plan *scan, const AccessPath *path)
@@ -341,7 +356,7 @@ void access_add_rivals(Optimiser *o, Plan *scan, const ExprList *conjuncts, cons
             rival_bounds(&s, &other, &rival.bounds))
             array_push(o->scope, &rivals.branches, rival);
     }
-    plan->list_indexes = list_indexes(o, plan->table);
+    plan->list_indexes = list_indexes(o, scan);
     if (rivals.branches.count == 0 && plan->list_indexes == 0)
         return;
     plan->rivals = scope_new(o->scope, ScanRivals);
@@ -372,8 +387,8 @@ void access_add_trials(Optimiser *o, Plan *scan)
         /* In column files, zones serve a span of the table's own key better. */
         bool is_in_rows = table_size(o, plan->table)->columnar < 0.5;
 
-        plan->span_indexes = join_indexes(o, plan->table, is_in_rows);
-        plan->list_indexes = list_indexes(o, plan->table);
+        plan->span_indexes = join_indexes(o, scan, is_in_rows);
+        plan->list_indexes = list_indexes(o, scan);
     }
     if (!plan->filters.count && !plan->span_indexes && !plan->list_indexes)
         return;
@@ -431,7 +446,7 @@ Plan *access_adaptive_copy(Optimiser *o, const Plan *scan)
     const ExprList *conjuncts = &scan->scan.filters;
     AccessPath path;
 
-    if (scan->scan.method != SCAN_METHOD_NONE)
+    if (scan->scan.method != SCAN_METHOD_NONE || steering_avoids_full_scan(o, scan))
         return NULL;
     access_choose(o, scan, conjuncts, &path);
     if (path.method != SCAN_INDEX || path.unique ||

@@ -10,6 +10,7 @@
 #include "func/spatial/spatial.h"
 #include "sql/optimise/index_edition.h"
 #include "sql/optimise/paths/paths.h"
+#include "sql/optimise/paths/steering.h"
 #include "sql/parse/parse.h"
 #include "types/compare.h"
 
@@ -349,7 +350,8 @@ const TermPlan *index_plan_terms(Optimiser *o, const Plan *scan, const ExprList 
     for (uint32_t i = 0;
          i < table->indexes_count && conjuncts->count && !o->env->planner.as_written; i++) {
         const Index *index = table->indexes[i];
-        if (!index_is_inverted(index) || !index_covers(o, scan, index, conjuncts))
+        if (!index_is_inverted(index) || !steering_allows_key(o, scan, index) ||
+            !index_covers(o, scan, index, conjuncts))
             continue;
         for (uint32_t k = 0; k < index->columns_count; k++) {
             Indexed indexed = {index, k, index_column_expr(o, scan, index, k)};

@@ -7,6 +7,7 @@
 #include "sql/optimise/join_order.h"
 
 #include "sql/optimise/paced.h"
+#include "sql/optimise/paths/steering.h"
 
 #include <float.h>
 #include <math.h>
@@ -472,7 +473,8 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     JoinType op = right->operand ? g->b->rels[__builtin_ctzll(right->set)].op : JOIN_INNER;
     double both = left->cost + right->cost;
     bool is_hashable = graph_has_equality(g, left, right);
-    bool is_inner_hash = is_hashable && op == JOIN_INNER;
+    bool avoids_hash = steering_disabled_joins(g->b, left->set | right->set) & PLANNER_HASH_JOIN;
+    bool is_inner_hash = is_hashable && op == JOIN_INNER && !avoids_hash;
     bool is_symmetric = !right->operand && !left->operand && op == JOIN_INNER;
 
     if (paths_are_forced(g->b->o))
@@ -482,7 +484,7 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     out->left = NULL;
     out->set = left->set | right->set;
     if (is_hashable) {
-        offer_hash_joins(g, left, right, both, out);
+        offer_hash_joins(g, left, right, both + (avoids_hash ? COST_DISABLED : 0), out);
     } else {
         both += left->rows * right->rows * COST_NESTED_PAIR;
         offer(out, left, right, JOIN_NESTED_LOOP, false,
@@ -500,4 +502,6 @@ void graph_join(const JoinGraph *g, const JoinNode *left, const JoinNode *right,
     if (op == JOIN_SEMI)
         lookup_offer_reversed(g, left, right, out);
     out->cost += out->rows * COST_OUTPUT_ROW;
+    if (steering_breaks_order(g->b, out->set))
+        out->cost += COST_DISABLED;
 }

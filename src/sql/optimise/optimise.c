@@ -3,6 +3,7 @@
 // The optimiser's door: the order of the passes, and what a finished statement tells besides its
 // plan.
 #include "catalog/property/stale.h"
+#include "sql/hint/hints.h"
 #include "sql/optimise/cte_columns.h"
 #include "sql/optimise/cte_filter.h"
 #include "sql/optimise/cte_inline.h"
@@ -493,7 +494,9 @@ static void add_fallbacks(Optimiser *o)
 
     if (o->env->planner.as_written || paths_are_off(o))
         return;
-    if (statement->joins_tried && (!statement->is_small || paths_are_forced(o)))
+    bool is_steered = o->env->planner.hints || (o->env->planner.disabled & PLANNER_HASH_JOIN);
+
+    if (statement->joins_tried && !is_steered && (!statement->is_small || paths_are_forced(o)))
         fallbacks_for_index_joins(o, statement->plan);
     /* A trial may have become a probe, and any WITH may be recursive. */
     if (o->has_subquery || o->trials || o->cte_next > 1) {
@@ -522,7 +525,7 @@ Status sql_optimise_first(Ctx *ctx, Scope *scope, const BindEnv *env, Storage *s
                           uint32_t rows, PlannedStatement *statement)
 {
     Status st = OK;
-    Optimiser o = optimiser_new(ctx, scope, env, storage, statement);
+    Optimiser o = optimiser_new(ctx, scope, hints_apply(ctx, scope, env), storage, statement);
     bool has_denied_calls = statement->runs_routines && denied_calls_exist(statement->plan);
 
     if (has_denied_calls)

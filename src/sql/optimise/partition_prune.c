@@ -252,11 +252,16 @@ static Expr *to_position(void *arg, Expr *expr)
     return expr;
 }
 
+static bool is_enabled(const Optimiser *o)
+{
+    return !(o->env->planner.disabled & PLANNER_PRUNING);
+}
+
 static Plan *note_filters(Optimiser *o, Plan *scan)
 {
     const ExprList *filters = &scan->scan.filters;
-    Expr *all = filters->count ? expr_and(o->scope, filters->data, filters->count)
-                               : expr_bool(o->scope, true);
+    Expr *all = filters->count && is_enabled(o) ? expr_and(o->scope, filters->data, filters->count)
+                                                : expr_bool(o->scope, true);
 
     list_add_once(o, &scan->scan.partition->surveyed->conditions,
                   expr_rewrite(o->scope, all, to_position, scan));
@@ -275,7 +280,7 @@ Plan *prune_partitions(Optimiser *o, Plan *plan)
         return plan_empty(o->scope, plan);
     if (plan->kind == PLAN_SCAN && plan->scan.partition && plan->scan.partition->surveyed)
         return note_filters(o, plan);
-    if (plan->kind == PLAN_SCAN && plan->scan.partition && !paths_are_off(o))
+    if (plan->kind == PLAN_SCAN && plan->scan.partition && !paths_are_off(o) && is_enabled(o))
         return prune_scan(o, plan);
     for (int side = 0; plan->kind == PLAN_SETOP && plan->setop.of_partitions && side < 2; side++) {
         const Plan *gone = plan->children[side];

@@ -106,8 +106,6 @@ static const struct {
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
     {T_AlterOperatorStmt, "ALTER OPERATOR"},
     {T_AlterTypeStmt, "ALTER TYPE"},
-    {T_RuleStmt, "CREATE RULE"},
-    {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},
     {T_DropOwnedStmt, "DROP OWNED"},

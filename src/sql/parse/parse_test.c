@@ -185,13 +185,13 @@ static const struct {
     {"create type t as (a int)", AST_CREATE_COMPOSITE, "CREATE TYPE"},
     {"create aggregate a (int) (sfunc = f, stype = int)", AST_CREATE_AGGREGATE, "CREATE AGGREGATE"},
     {"create extension e", AST_CREATE_EXTENSION, "CREATE EXTENSION"},
-    {"create rule r as on insert to t do nothing", AST_UNSUPPORTED, "CREATE RULE"},
+    {"create rule r as on insert to t do instead nothing", AST_RULE, "CREATE RULE"},
     {"create policy p on t", AST_POLICY, "CREATE POLICY"},
     {"create statistics s on a, b from t", AST_STATISTICS, "CREATE STATISTICS"},
     {"drop cast (int as text)", AST_DROP, "DROP CAST"},
     {"refresh materialized view m", AST_REFRESH, "REFRESH MATERIALIZED VIEW"},
     {"cluster t", AST_CLUSTER, "CLUSTER"},
-    {"alter system set a = 1", AST_UNSUPPORTED, "ALTER SYSTEM"},
+    {"alter system set a = 1", AST_ALTER_SYSTEM, "ALTER SYSTEM"},
 };
 
 static void each_statement_has_its_node_and_tag(void **state)

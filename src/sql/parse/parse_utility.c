@@ -88,6 +88,19 @@ static AstNode *convert_set_value(Parse *p, const Node *node)
     return parse_expr(p, node);
 }
 
+static AstNode *convert_rule(Parse *p, const RuleStmt *rule)
+{
+    if (!rule->instead || rule->actions || rule->whereClause || rule->event == CMD_SELECT)
+        return parse_unsupported_statement(p, "CREATE RULE other than DO INSTEAD NOTHING");
+    AstRule *out = PARSE_NEW(p, AST_RULE, AstRule, -1);
+
+    out->replace = rule->replace;
+    out->name = parse_str(p, rule->rulename);
+    out->table = parse_table_ref(p, rule->relation);
+    out->event = rule->event == CMD_UPDATE ? '2' : rule->event == CMD_INSERT ? '3' : '4';
+    return &out->node;
+}
+
 static void convert_set_multi(Parse *p, const VariableSetStmt *set, AstSet *out)
 {
     if (strcmp(set->name, "TRANSACTION SNAPSHOT") == 0) {
@@ -391,6 +404,12 @@ AstNode *parse_utility_statement(Parse *p, const Node *node)
     case T_TransactionStmt: return convert_transaction(p, (const TransactionStmt *)node);
     case T_ConstraintsSetStmt: return convert_set_constraints(p, (const ConstraintsSetStmt *)node);
     case T_VariableSetStmt: return &parse_set(p, (const VariableSetStmt *)node)->node;
+    case T_AlterSystemStmt: {
+        AstAlterSystem *alter = PARSE_NEW(p, AST_ALTER_SYSTEM, AstAlterSystem, -1);
+        alter->set = parse_set(p, ((const AlterSystemStmt *)node)->setstmt);
+        return &alter->node;
+    }
+    case T_RuleStmt: return convert_rule(p, (const RuleStmt *)node);
     case T_VariableShowStmt: return convert_show(p, (const VariableShowStmt *)node);
     case T_CopyStmt: return convert_copy(p, (const CopyStmt *)node);
     case T_ExplainStmt: return convert_explain(p, (const ExplainStmt *)node);

@@ -77,6 +77,8 @@ typedef struct TriggerSet {
     ARRAY(BoundTrigger) triggers; /* in firing order */
     uint32_t before_row;          /* the events that have BEFORE ROW or INSTEAD OF triggers */
     Expr **generated; /* by column, over the row as parameters; NULL for other columns */
+    /* Of a foreign table: where its rows are written, in place of an INSTEAD OF trigger. */
+    const struct ForeignTarget *foreign;
 } TriggerSet;
 
 typedef struct TriggerFiring {

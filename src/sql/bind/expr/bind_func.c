@@ -158,6 +158,15 @@ static bool is_visible(Binder *b, const Call *call, const char *extension)
     return extension ? bind_sees_extension(b, extension, call->schema) : is_built_in(call->schema);
 }
 
+/* An extension may repeat a function of pg_catalog in its own schema. */
+static bool repeats_last(const Candidate *candidates, uint32_t count, const FuncInfo *func)
+{
+    const FuncInfo *last = count ? candidates[count - 1].ref : NULL;
+
+    return last && !last->extension != !func->extension && last->args_count == func->args_count &&
+           last->variadic == func->variadic && same_types(last->args, func->args, func->args_count);
+}
+
 static Status choose_among(Binder *b, const Call *call, bool extras, const FuncInfo **out,
                            const Oid **declared)
 {
@@ -172,7 +181,8 @@ static Status choose_among(Binder *b, const Call *call, bool extras, const FuncI
     *out = NULL;
     for (uint32_t i = 0; i < all_count; i++) {
         const Oid *types = declared_types(b, all[i], call);
-        if (types == NULL || !is_visible(b, call, all[i]->extension))
+        if (types == NULL || !is_visible(b, call, all[i]->extension) ||
+            repeats_last(candidates, count, all[i]))
             continue;
         if (all[i]->args_count == call->args_count && same_types(types, inputs, call->args_count)) {
             *out = all[i];

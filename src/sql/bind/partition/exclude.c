@@ -177,7 +177,7 @@ static KnownRows rows_wanted(Binder *b, const Level *level, const Table *table, 
     for (uint32_t i = 0; i < level->filtered.count; i++)
         exposed |= is_exposed(level->filtered.items[i], ref);
     if (!exposed || (!level->where && !above) || b->env->trace || b->env->defines ||
-        b->env->planner.as_written)
+        b->env->planner.as_written || (b->env->planner.disabled & PLANNER_PRUNING))
         return known;
     bool is_alone = level->filtered.count == 1 && level->filtered.items[0] == &ref->node;
     Level *own = scope_new(b->scope, Level);

@@ -4,6 +4,7 @@
 // so that renaming a column does not change it.
 #include "catalog/retention/policy.h"
 #include "sql/ast_walk.h"
+#include "sql/bind/external/bind_external.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/parse/parse.h"
@@ -215,7 +216,11 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
     const Table *table = modify->table;
     ClassObjects all = triggers_of(b, table->object.oid);
 
-    if (all.count == 0)
+    bool is_foreign = table->object.kind == OBJECT_VIEW &&
+                      foreign_table_is_writable(b->env->catalog,
+                                                catalog_by_oid(b->env->catalog, table->object.oid));
+
+    if (all.count == 0 && !is_foreign)
         return OK;
     TriggerSet *set = scope_new(b->scope, TriggerSet);
     set->relation = catalog_by_oid(b->env->catalog, table->object.oid);
@@ -248,7 +253,9 @@ Status bind_triggers(Binder *b, ModifyPlan *modify)
             set->before_row |= bound.events;
         array_push(b->scope, &set->triggers, bound);
     }
-    if (set->triggers.count == 0)
+    if (is_foreign && !set->before_row)
+        TRY(bind_foreign_writes(b, modify, set));
+    if (set->triggers.count == 0 && !set->foreign)
         return OK;
     for (uint32_t i = 0; modify->updated && set->before_row && i < table->columns_count; i++)
         modify->updated[i] = true;
@@ -303,15 +310,17 @@ const Table *bind_instead_table(Binder *b, const Object *relation, const char *v
         return NULL;
     ClassObjects all = catalog_parts(b->env->catalog, b->scope, OBJECT_TRIGGER, relation->oid);
     const View *view = (const View *)relation;
-    for (uint32_t i = 0; i < all.count; i++) {
-        if ((((const Trigger *)all.data[i])->type & wanted) != wanted)
-            continue;
-        Table *table = scope_new(b->scope, Table);
-        *table = (Table){
-            .object = *relation, .columns = view->columns, .columns_count = view->columns_count};
-        return table;
-    }
-    return NULL;
+    bool takes_rows = foreign_table_is_writable(b->env->catalog, relation);
+
+    for (uint32_t i = 0; i < all.count; i++)
+        takes_rows |= (((const Trigger *)all.data[i])->type & wanted) == wanted;
+    if (!takes_rows)
+        return NULL;
+    Table *table = scope_new(b->scope, Table);
+
+    *table = (Table){
+        .object = *relation, .columns = view->columns, .columns_count = view->columns_count};
+    return table;
 }
 
 Status bind_instead_rows(Binder *b, Level *level, const AstTableRef *ref, const Table *table,
@@ -320,19 +329,24 @@ Status bind_instead_rows(Binder *b, Level *level, const AstTableRef *ref, const 
     Status st = OK;
     uint32_t count = table->columns_count;
     ColumnId *ids = scope_new_array(b->scope, ColumnId, count + 1);
+    const View *view = (const View *)catalog_by_oid(b->env->catalog, table->object.oid);
+    bool has_ids = foreign_table_is_writable(b->env->catalog, &view->object) && !b->env->defines;
     BoundQuery query;
-    TRY(bind_view_query(b, (const View *)catalog_by_oid(b->env->catalog, table->object.oid),
-                        &query));
 
+    TRY(has_ids                           ? bind_foreign_rows(b, level, view, &query)
+        : is_foreign_table(&view->object) ? bind_foreign_table(b, level, view, &query)
+                                          : bind_view_query(b, view, &query));
     *out = plan_new(b->scope, PLAN_PROJECT, count + 1);
     (*out)->children[0] = query.plan;
     for (uint32_t i = 0; i <= count; i++) {
         const char *name = i < count ? table->columns[i].name.ptr : "ctid";
-        Expr *value = i < count
+        Expr *value = i < count || has_ids
                           ? expr_column(b->scope, query.columns[i].id, query.columns[i].type, name)
                           : expr_null(b->scope, sql_type(OID_BYTEA));
         if (i < count)
             TRY(bind_assign(b, &table->columns[i], value, &value));
+        else if (has_ids)
+            TRY(bind_call(b, STR("textsend"), &value, 1, -1, &value));
         ids[i] = bind_new_column(b, level);
         (*out)->columns[i] = (PlanColumn){ids[i], value->type, name};
         array_push(b->scope, &(*out)->project.exprs, value);

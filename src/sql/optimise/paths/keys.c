@@ -4,6 +4,7 @@
 // and the SQL text of an index is bound only if the query could match it.
 #include "sql/optimise/index_match.h"
 #include "sql/optimise/paths/paths.h"
+#include "sql/optimise/paths/steering.h"
 #include "sql/plan/collation_key.h"
 #include "types/collation/key_collation.h"
 
@@ -55,6 +56,8 @@ AccessSearch access_search(Optimiser *o, const Plan *scan, const ExprList *conju
 
 bool key_is_usable(const AccessSearch *s, KeyInfo *key)
 {
+    if (!steering_allows_key(s->o, s->scan, key->index))
+        return false;
     if (key->index == NULL || key->index->predicate_sql.len == 0)
         return key->count > 0;
     if (s->conjuncts->count == 0)

@@ -7,6 +7,7 @@
 #include "sql/optimise/join_order.h"
 #include "sql/optimise/paths/early.h"
 #include "sql/optimise/paths/probe.h"
+#include "sql/optimise/paths/steering.h"
 #include "sql/plan/effects.h"
 
 /* Too few estimated left rows make a probe far dearer than they make a hash join. So its cost
@@ -260,13 +261,20 @@ static Lookup find_lookup(Optimiser *o, BlockRel *rel, const ExprList *condition
     return found;
 }
 
+static bool is_disabled(const JoinGraph *g, const JoinNode *left, const JoinNode *right)
+{
+    uint32_t disabled = steering_disabled_joins(g->b, left->set | right->set);
+
+    return (disabled & PLANNER_NESTED_LOOP) && graph_has_equality(g, left, right);
+}
+
 void lookup_offer(const JoinGraph *g, const JoinNode *left, const JoinNode *right, JoinNode *best)
 {
     Optimiser *o = g->b->o;
     BlockRel *rel = single_rel(g, right);
     JoinNode node = {.left = left, .right = right, .method = JOIN_INDEX};
 
-    if (rel == NULL || rel->op == JOIN_ANTI_NULL ||
+    if (rel == NULL || rel->op == JOIN_ANTI_NULL || is_disabled(g, left, right) ||
         (rel->op == JOIN_MARK && !idset_has(&o->two_valued, rel->mark)) ||
         left->cost + left->rows * COST_LOOKUP >= best->cost)
         return;
@@ -342,6 +350,8 @@ void lookup_offer_reversed(const JoinGraph *g, const JoinNode *left, const JoinN
     JoinNode node = {.left = left, .right = right, .method = JOIN_INDEX, .reversed = true};
     AccessPath path;
 
+    if (is_disabled(g, left, right))
+        return;
     if (table == NULL || semi == NULL || right->cost + right->rows * COST_LOOKUP >= best->cost ||
         !semi_columns(o, semi, &(IdSet){0}))
         return;

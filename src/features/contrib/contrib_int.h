@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The handlers of contrib.def, and the feature's state in a session.
+// The thread that runs the statement.
+#ifndef DBASPOT_CONTRIB_CONTRIB_INT_H
+#define DBASPOT_CONTRIB_CONTRIB_INT_H
+
+#include "features/contrib/contrib.h"
+
+#define DECLARATIONS "features/contrib/contrib.def"
+#include "catalog/declare/prototypes.def"
+
+typedef struct ContribSession {
+    struct Link *links; /* the open connections of dblink */
+} ContribSession;
+
+#endif
