@@ -335,6 +335,20 @@ def test_the_leader_counts_the_work_of_all_nodes(server):
     expect_equal(home.rows(figures), [[None, "0", "3"]])
 
 
+def test_nested_statements_and_plans_of_all_nodes_are_counted(server):
+    table = Table(server, "tracked")
+    home = table.nodes[table.home]
+    home.rows("CREATE FUNCTION some_rows() RETURNS SETOF int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT v AS inside FROM tracked; END'")
+    inside = "FROM pg_stat_statements WHERE query LIKE 'SELECT v AS inside%'"
+    for node in table.nodes:
+        with local_clients(table, node, 1) as (client,):
+            expect_equal(client.value(table.touch(node)), node)
+            client.rows("SET pg_stat_statements.track = 'all'; SET pg_stat_statements.track_planning = on; SELECT count(*) FROM some_rows(); COMMIT")
+    expect_equal(home.rows(f"SELECT toplevel, calls, plans >= 3 {inside}"), [["f", "3", "t"]])
+    home.rows(f"SELECT pg_stat_statements_reset(0, 0, queryid) {inside}")
+    expect_equal(home.rows(f"SELECT count(*), (SELECT count(*) > 0 FROM pg_stat_statements) {inside}"), [["0", "t"]])
+
+
 def test_tiers_and_files_describe_the_shards(server):
     nodes = server.cluster.roles()
     nodes[0].rows("""CREATE ROLE outsider LOGIN; CREATE TABLE filed (k int PRIMARY KEY, v text) WITH (shards = 4, tier = 'columns');

@@ -687,11 +687,9 @@ static Status describe_any(Describe *call)
     if (object) {
         RowType row = catalog_row_type(call->catalog, catalog_object_type(object));
         call->found = true;
-        strbuf_append_c(&call->out,
-                        is_default ? "default value for "
-                        : arg_number(call, 0) == PG_REWRITE && object->kind != OBJECT_REWRITE_RULE
-                            ? "rule _RETURN on "
-                            : "");
+        bool of_view = arg_number(call, 0) == PG_REWRITE && object->kind != OBJECT_REWRITE_RULE;
+        strbuf_append_c(&call->out, is_default ? "default value for " : "");
+        strbuf_append_c(&call->out, of_view ? "rule _RETURN on " : "");
         for (uint32_t i = 0; i < row.count; i++) {
             if (row.columns[i].id + 1 == attnum)
                 strbuf_printf(&call->out, "column %s of ", row.columns[i].name.ptr);
