@@ -169,7 +169,7 @@ def test_import_carries_rules(server):
         client.rows(GUARDED)
         project.run(0, "import", source.url, "--follow")
         md5 = "SELECT rolpassword FROM pg_authid WHERE rolname = 'guest'"
-        expect(project.rows(md5) == client.rows(md5) or "PASSWORD of role guest is not copied" in project.stderr, project.stderr)
+        expect(project.rows(md5) == client.rows(md5), project.stderr)
         for query in ("SELECT datconnlimit, shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = current_database()",
                       "SELECT proowner::regrole, proacl FROM pg_proc WHERE proname = 'peek'", "SELECT defaclacl FROM pg_default_acl",
                       "SELECT rolpassword FROM pg_authid WHERE rolname LIKE 'Ann%'", LARGE):
