@@ -10,6 +10,7 @@
 #include "server/fastpath/fastpath.h"
 #include "server/replication/sender.h"
 #include "server/route/route.h"
+#include "session/monitor/session_log.h"
 #include "session/route/route.h"
 #include "session/session_handle.h"
 #include "types/public_oid.h"
@@ -149,6 +150,7 @@ void conn_fail_request(Conn *conn, Ctx *ctx, bool is_complete)
 
 static int64_t slow_statement_ms(const Conn *conn)
 {
+    session_log_follow_reload(conn->session);
     return settings_int(session_settings(conn->session), SETTING_LOG_MIN_DURATION_STATEMENT);
 }
 

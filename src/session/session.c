@@ -121,6 +121,7 @@ Status session_open(Ctx *ctx, Node *node, const SessionOptions *options, Session
     session_set_deadline(&session->lock_deadline_ns, INT64_MAX);
     session->slow_ns = INT64_MAX;
     mutex_lock(&node->settings_mutex);
+    session->settings_seen = node->settings;
     session->settings = settings_copy(node->settings);
     mutex_unlock(&node->settings_mutex);
     session->prepared = strmap_new(session->scope);

@@ -111,9 +111,10 @@ struct Session {
     _Atomic uint64_t random_state; /* random()'s */
     uint64_t random_settled;       /* what it was before the statement's attempt */
     Settings *settings;
-    Settings *settings_initial; /* what RESET goes back to; NULL: the node's */
-    Settings *settings_before;  /* what ROLLBACK goes back to */
-    Settings *settings_after;   /* what COMMIT leaves: with SET, without SET LOCAL */
+    const Settings *settings_seen; /* the node's, at the login or the last reload that it took */
+    Settings *settings_initial;    /* what RESET goes back to; NULL: the node's */
+    Settings *settings_before;     /* what ROLLBACK goes back to */
+    Settings *settings_after;      /* what COMMIT leaves: with SET, without SET LOCAL */
     TypeIoContext io;
     const Encoding *encoding;
     SettingReports reports;

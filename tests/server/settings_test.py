@@ -60,6 +60,17 @@ def test_logging_for_one_role(program):
              [True, True, True, False, False, False])
 
 
+def test_a_reload_changes_the_logging_of_open_sessions(program):
+    with Server(program) as server, Client(server) as c, Client(server) as own:
+        own.rows("SET log_min_duration_statement = '1h'")
+        c.rows("ALTER SYSTEM SET log_min_duration_statement = 0")
+        reload(server)
+        own.rows("SELECT 1 AS untimed")
+        c.rows("RESET ALL")
+        c.rows("SELECT 1 AS timed")
+        same([word in server.text() for word in ("AS timed", "untimed")], [True, False])
+
+
 def test_lock_waits_are_logged(program):
     with Server(program) as server, Client(server) as holder, Client(server) as waiter:
         holder.rows("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0), (2, 0)")

@@ -50,6 +50,34 @@ static StatementClass class_of(const Session *session, const AstNode *ast)
     }
 }
 
+static int64_t value_of(const Settings *settings, SettingId id)
+{
+    return setting_info(id)->kind == SETTING_BOOL ? settings_bool(settings, id)
+                                                  : settings_int(settings, id);
+}
+
+static void follow(Settings *own, const Settings *before, const Settings *after, SettingId id)
+{
+    if (own && value_of(own, id) == value_of(before, id))
+        settings_reset(own, after, id);
+}
+
+void session_log_follow_reload(Session *session)
+{
+    static const SettingId ids[] = {SETTING_LOG_MIN_DURATION_STATEMENT, SETTING_LOG_STATEMENT,
+                                    SETTING_LOG_LOCK_WAITS};
+    const Settings *before = session->settings_seen, *after = node_settings(session->node);
+
+    if (LIKELY(before == after) || session->settings_before || session->savepoints)
+        return;
+    for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
+        follow(session->settings, before, after, ids[i]);
+        follow(session->settings_initial, before, after, ids[i]);
+    }
+    session->settings_seen = after;
+    session->info.generation++;
+}
+
 void session_log_statement(Session *session, const AstNode *ast, Str text)
 {
     const SessionSink *sink = &session->options.sink;

@@ -8,6 +8,10 @@
 #include "session/session.h"
 #include "sql/ast.h"
 
+/* Between statements. Takes the node's new settings for logging where the session has its old
+   values, so that a reload reaches the connections of a pool. */
+void session_log_follow_reload(Session *session);
+
 /* Before the request's next statement runs. */
 void session_log_statement(Session *session, const AstNode *ast, Str text);
 /* Around a wait for a lock. Ending none does nothing. */
