@@ -88,7 +88,7 @@ def agree(ours, theirs, tolerance):
     a, b = (NUMBER.split(value if isinstance(value, str) else value.decode()) for _, value in (ours, theirs))
     if len(a) != len(b) or a[::2] != b[::2] or re.fullmatch(r"(\\x)?[0-9A-Fa-f]{18,}", "".join(a)):
         return False
-    return all(math.isclose(float(x), float(y), rel_tol=tolerance, abs_tol=tolerance) for x, y in zip(a[1::2], b[1::2]))
+    return all(math.isclose(float(x), float(y), rel_tol=tolerance, abs_tol=tolerance) for x, y in zip(a[1::2], b[1::2], strict=True))
 
 
 def cases(generator):

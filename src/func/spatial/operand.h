@@ -38,7 +38,7 @@ Status operand_each_pair(FuncCall *call, const Vector *const *args, uint32_t row
 
 Status operand_prepare(Ctx *ctx, Operand *operand);
 /* These two prepare it too. REQUIRES of the first: it is a polygon or a multipolygon. */
-Status operand_locate(Ctx *ctx, Operand *polygons, Coord point, Location *out);
+Status operand_locate(Ctx *ctx, Operand *operand, Coord point, Location *out);
 Status operand_shape(Ctx *ctx, Operand *operand, GeosShape **out);
 
 #endif

@@ -117,11 +117,11 @@ static Status complete_paths(FuncCall *call, Figure *figure, bool is_ring)
 
     for (uint32_t i = 0; !figure_has_coords(figure) && i < figure->count; i++)
         TRY(complete_paths(call, &figure->parts[i], figure->kind == FIGURE_POLYGON));
-    while (figure->kind == FIGURE_LINE && figure->count &&
-           (figure->count < (is_ring ? 4u : 2u) ||
-            (is_ring &&
-             memcmp(figure->coords, &figure->coords[figure->count - 1], sizeof(Coord)) != 0 &&
-             !coord_equal_2d(figure->coords[0], figure->coords[figure->count - 1]))))
+    if (figure->kind != FIGURE_LINE || figure->count == 0)
+        return OK;
+    if (is_ring && !coord_equal_2d(figure->coords[0], figure->coords[figure->count - 1]))
+        TRY(figure_add_coord(call->ctx, call->scope, figure, figure->coords[0]));
+    while (figure->count < (is_ring ? 4u : 2u))
         TRY(figure_add_coord(call->ctx, call->scope, figure, figure->coords[0]));
 done:
     return st;
