@@ -103,8 +103,8 @@ static void test_verifiers(void **state)
     assert_int_equal(secret.salt.len, SCRAM_SALT_BYTES);
     for (size_t i = 0; i < ARRAY_COUNT(broken); i++)
         assert_false(password_parse(scope, str_from(broken[i]), &secret));
-    assert_int_equal(password_accept(&ctx, scope, str_from(broken[5]), &made),
-                     E_FEATURE_NOT_SUPPORTED);
+    assert_int_equal(password_accept(&ctx, scope, str_from(broken[5]), &made), OK);
+    assert_true(str_is(made, broken[5])); /* an MD5 verifier is kept as it is */
     ctx_free(&ctx);
     scope_close(scope);
 }
