@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A year of events under random keys, and the bytes that a server reads for a filter on them."""
 
+import contextlib
 import datetime
 import random
 import uuid
@@ -54,8 +55,13 @@ def insert(client, events, rows=20):
 
 
 def read_bytes(processes):
-    """Through system calls for files, also from the page cache."""
-    return sum(int(Path(f"/proc/{process.pid}/io").read_text().split("rchar:")[1].split()[0]) for process in processes)
+    """By thread, through system calls for files, also from the page cache. Compaction goes on after a start, and is left out."""
+    counts = {}
+    for task in (task for process in processes for task in Path(f"/proc/{process.pid}/task").iterdir()):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            if not (task / "comm").read_text().startswith(("merge", "rocksdb")):
+                counts[task] = int((task / "io").read_text().split("rchar:")[1].split()[0])
+    return counts
 
 
 def expect_small_read(client, processes, condition, events):
@@ -64,7 +70,7 @@ def expect_small_read(client, processes, condition, events):
     client.rows("EXPLAIN " + SUMMARY + condition)
     before = read_bytes(processes)
     found = client.rows(SUMMARY + condition)
-    read = read_bytes(processes) - before
+    read = sum(count - before.get(task, 0) for task, count in read_bytes(processes).items())
     print(f"     {read} of {table_bytes} bytes ({100 * read / table_bytes:.2f} %)")
     wire.expect(found == summary_of(events), f"{found}, not {summary_of(events)}")
     wire.expect(0 < read < 0.05 * table_bytes, f"{condition}: {read} of {table_bytes} bytes were read")
