@@ -180,6 +180,15 @@ done:
     return st;
 }
 
+static bool is_short_integer(Str number)
+{
+    for (size_t i = 0; i < number.len; i++) {
+        if (number.ptr[i] != '-' && (number.ptr[i] < '0' || number.ptr[i] > '9'))
+            return false;
+    }
+    return number.len <= 18;
+}
+
 /* The type that holds the value and those of `type`, which is 0 at first. */
 static Oid widened(const JsonFile *f, Oid type, JsonValue value)
 {
@@ -190,8 +199,7 @@ static Oid widened(const JsonFile *f, Oid type, JsonValue value)
                                 [JSON_OBJECT] = OID_JSONB};
     Oid own = is_special_number(f, value) ? OID_NUMERIC : types[json_kind(value)];
 
-    if (own == OID_INT8 &&
-        (value.bytes.len > 18 || strspn(value.bytes.ptr, "-0123456789") < value.bytes.len))
+    if (own == OID_INT8 && !is_short_integer(value.bytes))
         own = OID_NUMERIC;
     if (own == 0 || type == 0 || own == type)
         return own ? own : type;
