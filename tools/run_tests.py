@@ -32,6 +32,7 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from select import select as select_files
 
 sys.dont_write_bytecode = True
 
@@ -104,6 +105,7 @@ class Result:
         self.seconds = seconds
         self.note = note
         self.output = output
+        self.cpu_seconds = 0.0
 
 
 def list_tests(build_dir):
@@ -148,6 +150,19 @@ def kill_group(process):
         pass
 
 
+def wait_for(process: subprocess.Popen[bytes], timeout_s: float) -> tuple[bool, float]:
+    """Whether the process ended in time, and the CPU seconds of it and the children that it reaped."""
+    descriptor = os.pidfd_open(process.pid)
+    try:
+        has_ended = bool(select_files([descriptor], [], [], timeout_s)[0])
+    finally:
+        os.close(descriptor)
+        kill_group(process)
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    return has_ended, usage.ru_utime + usage.ru_stime
+
+
 def run_test(test):
     started = time.monotonic()
     if not test.command:
@@ -165,16 +180,10 @@ def run_test(test):
             )
         except OSError as error:
             return Result(0, 1, 0.0, str(error))
-        try:
-            status = process.wait(timeout=timeout_s)
-        except subprocess.TimeoutExpired:
+        has_ended, cpu_seconds = wait_for(process, timeout_s)
+        status = process.returncode
+        if not has_ended:
             note = f"still running after {timeout_s:.0f} s"
-            status = -signal.SIGKILL
-        except BaseException:
-            kill_group(process)
-            raise
-        kill_group(process)
-        process.wait()
         log.seek(0)
         output = log.read().decode("utf-8", "replace")
     seconds = time.monotonic() - started
@@ -186,7 +195,9 @@ def run_test(test):
     passed, failed = count_cases(output, status)
     if failed and not note:
         note = f"killed by signal {-status}" if status < 0 else f"exit status {status}"
-    return Result(passed, failed, seconds, note, output)
+    result = Result(passed, failed, seconds, note, output)
+    result.cpu_seconds = cpu_seconds
+    return result
 
 
 class Report:
@@ -216,7 +227,8 @@ class Report:
                 word = "ok"
             cases = result.passed + result.failed
             note = f"  ({result.note})" if result.note else ""
-            print(f"{word:4}  {test.name:40} {cases:6} cases {result.seconds:7.1f} s{note}")
+            print(f"{word:4}  {test.name:40} {cases:6} cases {result.seconds:7.1f} s"
+                  f" {result.cpu_seconds:7.1f} s of CPU{note}")
             for line in telling_lines(result.output, 4) if result.failed else []:
                 print(f"      > {line}")
             if (result.failed or self.verbose or word == "skip") and result.output:
