@@ -39,7 +39,7 @@ ALTER DEFAULT PRIVILEGES IN SCHEMA shop GRANT MAINTAIN ON TABLES TO keeper;
 COLUMNS = """SELECT relname, string_agg(attname || ':' || atttypid::regtype, ' ' ORDER BY attnum) FROM pg_class c
     JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 WHERE relkind IN ('r', 'v')
     AND relnamespace::regnamespace::text IN ('pg_catalog', 'information_schema') GROUP BY 1"""
-# docs/postgresql-18.md lists these. The last two differ from version 15 as well (tests/catalog/gaps.py).
+# src/sql/parse/README.md lists these. The last two differ from version 15 as well (tests/catalog/gaps.py).
 OTHER_SHAPE = {"pg_attribute", "pg_statistic_ext", "pg_aios", "pg_shmem_allocations_numa", "pg_wait_events",
                "pg_statistic_ext_data", "_pg_foreign_table_columns"}
 DESCRIPTIONS = [r"\d", r"\d price", r"\d+ price", r"\d sale", r"\d shop.item", r"\d parted", r"\d+ parted_1", r"\d total",
