@@ -18,11 +18,9 @@ from wire import Client, Server, error_of, expect, main
 
 PRESUPPOSED = {
     "access-control.md": "CREATE TABLE chart (id int)",
-    "schema-changes.md": "CREATE TABLE place (lat real, lon real)",
     "sharding.md": "CREATE DATABASE shop",
     "streams.md": "CREATE TABLE orders (id int PRIMARY KEY); CREATE TABLE customers (id int PRIMARY KEY, name text)",
     "tenants.md": "CREATE ROLE acme; CREATE ROLE acme_app",
-    "vectors.md": "CREATE EXTENSION vector; CREATE TABLE item (id int, kind int, embedding vector(2))",
 }
 
 
@@ -30,8 +28,7 @@ def runnable(block):
     """None for DuckDB's SQL, and for a block that needs a model, which tests/inference/minilm_test.py runs."""
     if block.startswith("-- DuckDB") or "embed('" in block:
         return None
-    block = re.sub(r"(CREATE SUBSCRIPTION [^;]*);", r"\1 WITH (connect = false);", block)  # its publisher is imaginary
-    return block.replace("<=> $1", "<=> '[1,2]'")
+    return re.sub(r"(CREATE SUBSCRIPTION [^;]*);", r"\1 WITH (connect = false);", block)  # its publisher is imaginary
 
 
 def test_snippets(program):
