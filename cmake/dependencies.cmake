@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Every foreign library is found here, and nowhere else; docs/dependencies.md says what each one is for.
+# Every foreign library is found here, and nowhere else; README.md in this folder says what each one is for.
 # dbaspot_engine_deps is what the embedded library links, dbaspot_program_deps what only the program needs.
 
 find_package(PkgConfig)
