@@ -151,7 +151,7 @@ def kill_group(process):
 
 
 def wait_for(process: subprocess.Popen[bytes], timeout_s: float) -> tuple[bool, float]:
-    """Whether the process ended in time, and the CPU seconds of it and the children that it reaped."""
+    """Whether the process ended in time, and its CPU seconds with those of its reaped children."""
     descriptor = os.pidfd_open(process.pid)
     try:
         has_ended = bool(select_files([descriptor], [], [], timeout_s)[0])

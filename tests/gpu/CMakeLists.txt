@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Kernels run on PoCL and Oclgrind, and are compiled for CUDA by NVRTC. PoCL keeps compiled kernels in the build directory.
+# Kernels run on PoCL and Oclgrind, and are compiled for CUDA by NVRTC. PoCL keeps compiled kernels in the user's cache directory.
 if(TARGET dbaspot)
   add_library(cuda_stub SHARED stub_driver.c)
   set_target_properties(cuda_stub PROPERTIES OUTPUT_NAME cuda SOVERSION 1)

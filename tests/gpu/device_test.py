@@ -45,7 +45,7 @@ def test_the_cpu_raises_errors_and_takes_large_values(program):
         sql = "SELECT sum(i + i), sum(b * b), sum(100 / i), sum(n * n), max(x * x), sum(x) FROM t WHERE id > 0"
         cases = [("1, 2147483647, 1, 1, 1", "22003"), ("1, 1, 3037000500, 1, 1", "22003"), ("1, 0, 1, 1, 1", "22012"),
                  ("1, 1, 1, 1, 1e200", "22003"), ("1, 1, 1, 1, 1e-200", "22003"), ("1, 1, 1, 1e12, 1", None), ("1, 1, 1, 1e25, 1", None),
-                 ("1, 1, 1, 1, 'NaN'", None), ("0, 0, 1, 1, '-Infinity'", None)]
+                 ("1, 1, 1, 1, 'NaN'", None), ("1, 1, 1, 'NaN', 1", None), ("0, 0, 1, 1, '-Infinity'", None)]
         for done, (row, sqlstate) in enumerate(cases):
             client.rows(f"TRUNCATE t; INSERT INTO t VALUES ({row}), (2, -1073741824, -3037000499, -0.01, 0), (0, 0, 1 << 62, 1e15, 1e300)")
             found = compare(client, sql, ["linear"])
@@ -56,6 +56,12 @@ def test_the_cpu_raises_errors_and_takes_large_values(program):
         client.rows("DELETE FROM t WHERE x = '-Infinity'")
         compare(client, sql)
         equal(fallbacks(client), [0, 0, len(cases) + 1])
+
+
+def test_the_cpu_takes_a_narrow_nan(program):
+    with device_server(program) as (_, client):
+        client.rows("CREATE TABLE t (n numeric(8, 2)); INSERT INTO t VALUES (1), ('NaN')")
+        equal(compare(client, "SELECT sum(n) FROM t WHERE n > 0", ["linear"])[1], [[b"NaN"]])
 
 
 def test_filtered_rows_raise_no_errors(program):
@@ -135,7 +141,7 @@ def test_drivers_leave_signals_alone(program):
 
 
 def test_fragments_run_on_the_node_with_a_device(program):
-    with suites.environment(program), ShardedCluster(program, size=2, flags=("--gpu-device=none", "--dbaspot-fragment-rows=0")) as cluster:
+    with suites.environment(), ShardedCluster(program, size=2, flags=("--gpu-device=none", "--dbaspot-fragment-rows=0")) as cluster:
         equipped = cluster.add("--gpu-device=opencl", "--dbaspot-gpu=force")
         with cluster.leader().connect() as client, equipped.connect() as watcher:
             client.rows("CREATE TABLE t (id int PRIMARY KEY, v int) WITH (shards = 3); INSERT INTO t SELECT i, i % 5 FROM generate_series(1, 3000) i")

@@ -53,8 +53,8 @@ QUERIES = [
 
 
 @contextmanager
-def environment(program, **variables):
-    own = {"POCL_CACHE_DIR": str(Path(program).resolve().parent / "pocl"), "POCL_WORK_GROUP_SPECIALIZATION": "0",
+def environment(**variables):
+    own = {"POCL_WORK_GROUP_SPECIALIZATION": "0",
            "POCL_WORK_GROUP_METHOD": "loops", "OCL_ICD_VENDORS": "pocl.icd"}
     with mock.patch.dict(os.environ, {**own, **variables}):
         yield
@@ -62,7 +62,7 @@ def environment(program, **variables):
 
 @contextmanager
 def device_server(program, *flags, **variables):
-    with environment(program, **variables), Server(program, *flags) as server, Client(server) as client:
+    with environment(**variables), Server(program, *flags) as server, Client(server) as client:
         yield server, client
 
 
