@@ -144,6 +144,16 @@ def test_skipped_rows_do_not_stop_expiry(site):
 
 
 @case
+def test_a_rule_that_stops_expiry_is_reported(site):
+    server = site.start("a", *FAST)
+    sql(server, "begin", f"create table t (id int, at date) {POLICY}", "create rule keep as on delete to t do instead nothing",
+        "insert into t values (1, '2001-01-01')", "commit")
+    becomes(server, "select last_error ~ 'rule \"keep\"' from dbaspot.retention_policies", [["t"]])
+    sql(server, "drop rule keep on t")
+    becomes(server, "select rows_expired, last_error from dbaspot.retention_policies", [["1", None]])
+
+
+@case
 def test_triggers_of_expiry_run_as_the_owner(site):
     server = site.start("a", *FAST)
     sql(server, "create role keeper", "grant create on schema public to keeper", "set role keeper", "begin",

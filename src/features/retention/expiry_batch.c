@@ -5,6 +5,7 @@
 #include "features/retention/retention.h"
 
 #include "catalog/partition/partition.h"
+#include "catalog/rule/rule.h"
 #include "commands/retention/retention_ddl.h"
 #include "features/retention/retention_int.h"
 #include "session/session_role.h"
@@ -178,6 +179,11 @@ static Status build_batch(Session *session, Scope *scope, ExpiryBatch batch, Str
         policy.column = ((const Trigger *)holds.data[i])->when_sql.len ? policy.column : NULL;
     if (!policy.column)
         return OK;
+    const Rule *rule = catalog_rule(catalog, scope, batch.table, RULE_ON_DELETE);
+    if (rule) /* the statement would succeed, and delete nothing */
+        return error_raise(session_ctx(session), E_NOT_IN_PREREQUISITE_STATE,
+                           "rule \"%s\" prevents the deletion of expired rows",
+                           rule->head.object.name.ptr);
     session_bind_env(session, &env, NULL, 0);
     strbuf_init_in(rows, scope);
     strbuf_append_c(rows, "SELECT ctid FROM ");
