@@ -64,6 +64,19 @@ def test_settings_and_hints(program):
         same(plan(c, f"/*+ SeqScan(a) */ {FEW}"), plan(c, FEW))
 
 
+def test_a_hint_before_the_first_word(program):
+    with Server(program) as server, Client(server) as c:
+        c.rows(SCHEMA)
+        for before in ("", "SET enable_sort = on; ", "/* by an application */\n"):
+            expect("Seq Scan" in str(c.rows(f"{before}/*+ SeqScan(a) */\n EXPLAIN {FEW}")), before)
+        scans = "SELECT pg_stat_get_xact_numscans('a_x'::regclass)"
+        first = c.value(f"BEGIN; {scans}")
+        c.rows(f"/*+ SeqScan(a) */ {FEW}")
+        same(c.value(scans), first)
+        c.rows(f"/*+ SeqScan(a) */ SELECT 1; {FEW}")
+        same(c.value(scans), str(int(first) + 1))
+
+
 def test_hints_for_a_fingerprint(program):
     scans = "SELECT pg_stat_get_xact_numscans('a_x'::regclass)"
 

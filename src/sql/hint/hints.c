@@ -192,6 +192,19 @@ static Str comment_of(Str text)
     return (Str){0};
 }
 
+/* A statement of a script starts at its first word. Extends it by a comment right before that. */
+static Str with_leading_comment(Str script, Str statement)
+{
+    Str before = str_trim(str_make(script.ptr, (size_t)(statement.ptr - script.ptr)));
+    size_t at = before.len - 2;
+
+    if (before.len < 4 || memcmp(before.ptr + at, "*/", 2) != 0)
+        return statement;
+    while (at > 0 && memcmp(before.ptr + at, "/*", 2) != 0)
+        at--;
+    return str_make(before.ptr + at, (size_t)(statement.ptr + statement.len - before.ptr) - at);
+}
+
 static bool take_keyword(Str *text, const char *keyword)
 {
     Str rest = *text;
@@ -237,7 +250,12 @@ const BindEnv *hints_apply(Ctx *ctx, Scope *scope, const BindEnv *env)
     uintptr_t offset = (uintptr_t)env->running.ptr - (uintptr_t)env->text.ptr;
     Str statement = offset < env->text.len ? env->running : env->text;
     Str text = attached_hints(ctx, scope, env->session, statement);
-    const Hints *hints = hints_parse(scope, text.len ? text : comment_of(statement));
+
+    if (text.len == 0)
+        text = comment_of(with_leading_comment(env->text, statement));
+    if (text.len == 0)
+        text = comment_of(statement);
+    const Hints *hints = hints_parse(scope, text);
 
     if (hints == NULL || (!hints->list.count && !hints->enabled && !hints->disabled))
         return env;
