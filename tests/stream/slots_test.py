@@ -26,7 +26,7 @@ def test_replication_connections(program):
             expect_equal(wire.error_of(plain.until_ready()), "42501")
         with node.connect(user="reader", replication="database") as reader:
             expect_equal(reader.rows("IDENTIFY_SYSTEM")[0][3], "postgres")
-            expect_error(reader, "CREATE_REPLICATION_SLOT s LOGICAL wal2json", "0A000")
+            expect_error(reader, "CREATE_REPLICATION_SLOT s LOGICAL test_decoding", "0A000")
             expect_error(reader, "CREATE_REPLICATION_SLOT", "42601")
             reader.rows("CREATE_REPLICATION_SLOT brief TEMPORARY LOGICAL pgoutput")
             snapshot = reader.rows("CREATE_REPLICATION_SLOT s LOGICAL pgoutput")[0][2]

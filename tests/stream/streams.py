@@ -16,8 +16,8 @@ __all__ = ["BACKGROUND", "STEADY", "UNREACHABLE", "ShardedCluster", "ShardedServ
            "postgres", "wait_for", "wire"]
 
 
-def peer():
-    return postgres.Postgres("-c wal_level=logical -c wal_retrieve_retry_interval=200ms -c wal_receiver_status_interval=1s")
+def peer(options=""):
+    return postgres.Postgres(f"-c wal_level=logical -c wal_retrieve_retry_interval=200ms -c wal_receiver_status_interval=1s {options}")
 
 
 @contextlib.contextmanager

@@ -29,6 +29,17 @@ const ObjectClass publication_class = {.noun = "publication",
 const ObjectClass publication_member_class = {
     .noun = "publication membership", .bytes = sizeof(PublicationMember), .fields = member_fields};
 
+ChangeKind change_kind_named(Str word)
+{
+    static const char *const names[] = {"insert", "update", "delete", "truncate"};
+
+    for (size_t bit = 0; bit < ARRAY_COUNT(names); bit++) {
+        if (str_is(word, names[bit]))
+            return (ChangeKind)(1u << bit);
+    }
+    return 0;
+}
+
 bool table_is_publishable(const Catalog *catalog, const Object *object)
 {
     return object && object->kind == OBJECT_TABLE && !((const Table *)object)->definition &&

@@ -18,14 +18,27 @@ typedef enum ChangeKind {
     CHANGE_INSERT = 1,
     CHANGE_UPDATE = 2,
     CHANGE_DELETE = 4,
-    CHANGE_TRUNCATE = 8
+    CHANGE_TRUNCATE = 8,
+    CHANGE_ALL = 15
 } ChangeKind;
+
+/* Of "insert" and the like; 0 for any other word. */
+ChangeKind change_kind_named(Str word);
 
 typedef struct Publication {
     ClassObject head;
     uint8_t kinds;
     bool all_tables, via_root;
 } Publication;
+
+/* Makes the journal have all tables for wal2json. It is in no view, and needs no replica identity.
+ */
+#define SLOTS_PUBLICATION "dbaspot_wal2json"
+
+static inline bool publication_is_for_slots(const Publication *publication)
+{
+    return publication->all_tables && str_is(publication->head.object.name, SLOTS_PUBLICATION);
+}
 
 /* A part of its table. Without a parent it stands for a schema, or with schema 0 for all tables. */
 typedef struct PublicationMember {

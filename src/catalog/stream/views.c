@@ -45,6 +45,8 @@ static bool write_publication(void *arg, const Object *object)
     const Publication *publication = (const Publication *)object;
     RowWriter *w = ((ViewWalk *)arg)->writer;
 
+    if (publication_is_for_slots(publication))
+        return true;
     writer_int(w, object->oid);
     writer_text(w, object->name);
     writer_int(w, object->owner);
@@ -120,7 +122,7 @@ static bool write_memberships(void *arg, const Object *object)
     PublishedIn list = table_memberships(writer_catalog(w), writer_scope(w), (const Table *)object);
 
     for (uint32_t i = 0; i < list.count; i++) {
-        if (list.data[i].depth)
+        if (list.data[i].depth || publication_is_for_slots(list.data[i].publication))
             continue;
         writer_text(w, list.data[i].publication->head.object.name);
         writer_int(w, object->oid);

@@ -50,7 +50,6 @@ Status ddl_bool_parameter(Ddl *d, const AstList *options, const char *name, bool
 
 static Status apply_options(Ddl *d, const AstList *options, Publication *publication)
 {
-    static const char *const kinds[] = {"insert", "update", "delete", "truncate"};
     Status st = OK;
     Str list, word;
 
@@ -60,13 +59,10 @@ static Status apply_options(Ddl *d, const AstList *options, Publication *publica
         goto done;
     TRY(ast_option_string(d->ctx, d->scope, ast_option_find(options, "publish"), &list));
     for (publication->kinds = 0; ident_next(d->scope, &list, &word);) {
-        size_t bit = 0;
-        while (bit < ARRAY_COUNT(kinds) && !str_is(word, kinds[bit]))
-            bit++;
-        if (bit == ARRAY_COUNT(kinds))
+        if (change_kind_named(word) == 0)
             FAIL(d->ctx, E_SYNTAX,
                  "unrecognized value for publication option \"publish\": \"%.*s\"", STR_ARGS(word));
-        publication->kinds |= 1u << bit;
+        publication->kinds |= change_kind_named(word);
     }
 done:
     return st;
@@ -358,7 +354,7 @@ static Status await_writers(Ddl *d, const Publication *publication)
 Status ddl_publication(Ddl *d, const AstReplication *ast)
 {
     Status st = OK;
-    Publication publication = {.kinds = 2 * CHANGE_TRUNCATE - 1, .all_tables = ast->all_tables};
+    Publication publication = {.kinds = CHANGE_ALL, .all_tables = ast->all_tables};
     const Object *found;
 
     if (ast->action == AST_ALTER_PUBLICATION) {

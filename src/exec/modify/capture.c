@@ -34,7 +34,7 @@ static Status check_identity(Ctx *ctx, const Capture *self, ChangeKind kind)
     const char *name = self->table->object.name.ptr,
                *verb = kind == CHANGE_UPDATE ? "update" : "delete from";
 
-    if (kind == CHANGE_INSERT || !(published->kinds & kind))
+    if (kind == CHANGE_INSERT || !(published->checked_kinds & kind))
         return OK;
     if ((published->bad_filter_kinds | published->bad_list_kinds) & kind) {
         error_raise(ctx, E_INVALID_COLUMN_REFERENCE, "cannot %s table \"%s\"", verb, name);

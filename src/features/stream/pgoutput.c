@@ -8,6 +8,7 @@
 #include "base/network_bytes.h"
 #include "catalog/external/external.h"
 #include "catalog/security/policy.h"
+#include "features/stream/message.h"
 #include "foreign/foreign.h"
 #include "monitor/activity.h"
 #include "sql/ident.h"
@@ -151,8 +152,10 @@ done:
 
 static void begin_message(Output *self, char type)
 {
-    bytes_put_u64(self->out, self->lsn - (self->lsn <= self->avoided_lsn));
-    bytes_put_u32(self->out, 0);
+    stream_message_put(self->out,
+                       (StreamMessage){.lsn = self->lsn - (self->lsn <= self->avoided_lsn),
+                                       .xid = pgoutput_xid(self->ts),
+                                       .is_last = type == 'C'});
     self->start = self->out->len;
     strbuf_append_char(self->out, type);
 }

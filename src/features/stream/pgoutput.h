@@ -11,7 +11,7 @@
 
 typedef struct Output Output;
 
-/* Checks the plugin's options. `messages` gets (position, message) as u64 and string of bytes.h.
+/* Checks the plugin's options. `messages` gets the form of message.h.
    `catalog` NULL: the publications need not exist. */
 Status pgoutput_open(Ctx *ctx, Scope *scope, const Catalog *catalog,
                      const AstSenderCommand *options, StrBuf *messages, Output **out);

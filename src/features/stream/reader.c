@@ -4,7 +4,9 @@
 // nor any set commits at or below it. See reader.h.
 #include "features/stream/reader.h"
 
+#include "features/stream/all_tables.h"
 #include "features/stream/stream_int.h"
+#include "features/stream/wal2json.h"
 #include "session/security/residency.h"
 #include "storage/journal/journal.h"
 #include "txn/journal/journal.h"
@@ -27,6 +29,21 @@ static void finish_through(SlotReader *self, Timestamp ts)
     strbuf_append_str(&self->next_key, journal_key(&key, ts + 1, 0));
 }
 
+static Status open_output(Ctx *ctx, Scope *scope, SlotReader *self, const AstSenderCommand *start)
+{
+    AstSenderOption options[] = {{STR("proto_version"), STR("1")},
+                                 {STR("publication_names"), STR(SLOTS_PUBLICATION)}};
+    AstSenderCommand all_tables = {.options = options, .options_count = ARRAY_COUNT(options)};
+
+    if (!self->slot.publication)
+        return pgoutput_open(ctx, scope, session_catalog(self->session), start, &self->messages,
+                             &self->output);
+    Status st = wal2json_open(ctx, scope, start, &self->json);
+
+    return st == OK ? pgoutput_open(ctx, scope, NULL, &all_tables, &self->messages, &self->output)
+                    : st;
+}
+
 Status slot_reader_open(Ctx *ctx, Scope *scope, Session *session, const AstSenderCommand *start,
                         SlotReader **out)
 {
@@ -40,7 +57,7 @@ Status slot_reader_open(Ctx *ctx, Scope *scope, Session *session, const AstSende
     scope_defer(scope, release, session);
     TRY(slot_acquire(ctx, session, start->slot, start->lsn, &self->slot));
     TRY(residency_check_stream(ctx, session));
-    TRY(pgoutput_open(ctx, scope, session_catalog(session), start, &self->messages, &self->output));
+    TRY(open_output(ctx, scope, self, start));
     finish_through(self, MAX(start->lsn, self->slot.confirmed_ts));
 done:
     return st;
@@ -149,14 +166,18 @@ Status slot_reader_step(Ctx *ctx, SlotReader *self, Timestamp limit_ts)
     if (self->start_lsn)
         TRY(protect_start(ctx, scope, self, snapshot));
     TRY(collect(ctx, scope, self, snapshot, ts, &entries));
-    pgoutput_set_reader(self->output,
-                        catalog_open(node->catalogs, scope, self->slot.database, NULL),
-                        session_role(self->session));
+    const Catalog *catalog = catalog_open(node->catalogs, scope, self->slot.database, NULL);
+
+    if (self->json)
+        TRY(all_tables_check(ctx, catalog, self->slot.publication));
+    pgoutput_set_reader(self->output, catalog, session_role(self->session));
     TRY(decode(ctx, self, &entries));
     if (!self->has_more) {
         pgoutput_commit(self->output);
         finish_through(self, ts);
     }
+    if (self->json)
+        TRY(wal2json_translate(ctx, self->json, catalog, &self->messages));
     TRY(storage_wait_durable(ctx, node->storage, snapshot->read_ts));
 done:
     scope_close(scope);

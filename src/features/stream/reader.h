@@ -12,9 +12,10 @@ typedef struct SlotReader {
     Session *session;
     Slot slot;
     Output *output;
-    StrBuf messages;   /* of the last step; see pgoutput_open */
-    Timestamp done_ts; /* all commits up to here have been read whole */
-    bool has_more;     /* the last step ended before its snapshot */
+    struct Wal2json *json; /* NULL for pgoutput */
+    StrBuf messages;       /* of the last step; see pgoutput_open */
+    Timestamp done_ts;     /* all commits up to here have been read whole */
+    bool has_more;         /* the last step ended before its snapshot */
     StrBuf next_key;
     Timestamp open_ts;    /* of the last entry */
     uint64_t last_number; /* of that transaction's last entry */

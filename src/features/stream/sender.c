@@ -3,6 +3,7 @@
 // Runs the commands of a replication connection. A stream takes a pool thread for one step at a
 // time, and polls the journal while nothing is new. See stream.h.
 #include "base/network_bytes.h"
+#include "features/stream/message.h"
 #include "features/stream/reader.h"
 #include "features/stream/stream_int.h"
 #include "monitor/replication.h"
@@ -251,8 +252,9 @@ static Status send_changes(Session *session, Walsender *self)
         (char)(!self->has_asked && now_ns > reader->slot.deadline_ns - self->timeout_ns / 2);
 
     for (ByteReader messages = {.rest = strbuf_str(&reader->messages)}; messages.rest.len;) {
-        uint64_t lsn = bytes_take_u64(&messages);
-        TRY(send_message(session, 'w', lsn, now_us, bytes_take_str(&messages)));
+        StreamMessage message = stream_message_take(&messages);
+        if (message.bytes.len)
+            TRY(send_message(session, 'w', message.lsn, now_us, message.bytes));
     }
     if (!asks && !self->owes_reply &&
         (reader->slot.sent_ts == reader->done_ts || now_ns < self->keepalive_ns))
@@ -285,8 +287,9 @@ static Status step(Session *session, Walsender *self)
     if (!self->reader->has_more)
         TRY(rest(session, self->poll_ns));
     TRY(slot_reader_step(ctx, self->reader, TIMESTAMP_MAX));
-    self->poll_ns =
-        self->reader->messages.len ? POLL_MIN_NS : MIN(self->poll_ns + POLL_MIN_NS, POLL_MAX_NS);
+    self->poll_ns = self->reader->messages.len || self->reader->has_more
+                        ? POLL_MIN_NS
+                        : MIN(self->poll_ns + POLL_MIN_NS, POLL_MAX_NS);
     TRY(send_changes(session, self));
 done:
     return st;

@@ -4,6 +4,7 @@
 // See stream.h.
 #include "catalog/security/tenant.h"
 #include "catalog/system_views.h"
+#include "features/stream/message.h"
 #include "features/stream/reader.h"
 #include "features/stream/stream_int.h"
 #include "monitor/replication.h"
@@ -28,7 +29,6 @@ typedef struct Changes {
     ARRAY(Str) parts;
     uint32_t next_part;
     ByteReader unsent; /* of the part before that */
-    uint32_t xid;      /* of the last Begin message that was sent */
 } Changes;
 
 static Datum lsn_datum(uint64_t lsn)
@@ -116,11 +116,12 @@ static Status add_messages(SlotCall *call, SlotReader *reader, Changes *changes)
     void *copy;
 
     while (messages.rest.len) {
-        uint64_t lsn = bytes_take_u64(&messages);
-        Str message = bytes_take_str(&messages);
-        if (++call->rows_count >= (uint32_t)rows_max->int32 && *message.ptr == 'C' &&
-            !rows_max->is_null && rows_max->int32 > 0) {
-            reader->done_ts = lsn;
+        StreamMessage message = stream_message_take(&messages);
+
+        call->rows_count += message.bytes.len > 0;
+        if (message.is_last && !rows_max->is_null && rows_max->int32 > 0 &&
+            call->rows_count >= (uint32_t)rows_max->int32) {
+            reader->done_ts = message.lsn;
             reader->has_more = false;
             break;
         }
@@ -135,7 +136,7 @@ done:
     return st;
 }
 
-static Status read_changes(SlotCall *call, bool consumes, Changes *out)
+static Status read_changes(SlotCall *call, bool consumes, bool as_text, Changes *out)
 {
     Status st = OK;
     Scope *scope = scope_open(call->scope, "slot reader");
@@ -145,6 +146,10 @@ static Status read_changes(SlotCall *call, bool consumes, Changes *out)
 
     TRY(take_options(call, &start));
     TRY(slot_reader_open(call->ctx, scope, call->session, &start, &reader));
+    if (as_text && !reader->json)
+        FAIL(call->ctx, E_FEATURE_NOT_SUPPORTED,
+             "logical decoding output plugin \"pgoutput\" produces binary output, but the function "
+             "expects textual data");
     do {
         TRY(slot_reader_step(call->ctx, reader, limit_ts));
         TRY(add_messages(call, reader, out));
@@ -152,7 +157,7 @@ static Status read_changes(SlotCall *call, bool consumes, Changes *out)
     reader->slot.confirmed_ts = reader->done_ts;
     if (consumes)
         TRY(slot_update(call->ctx, session_node(call->session), &reader->slot,
-                        call->rows_count > 0));
+                        out->parts.count > 0));
 done:
     scope_close(scope);
     return st;
@@ -187,16 +192,16 @@ static bool put_message(Changes *changes, Batch *out)
             return false;
         changes->unsent.rest = changes->parts.data[changes->next_part++];
     }
-    uint64_t lsn = bytes_take_u64(&changes->unsent);
-    Str message = bytes_take_str(&changes->unsent);
+    StreamMessage message = stream_message_take(&changes->unsent);
+
+    if (message.bytes.len == 0)
+        return true;
     uint32_t row = out->rows_count++;
 
-    if (*message.ptr == 'B')
-        changes->xid = __builtin_bswap32(
-            bytes_take_u32(&(ByteReader){.rest = {message.ptr + message.len - 4, 4}}));
-    vector_flat(&out->columns[0], StrView)[row] = lsn_value(lsn);
-    vector_flat(&out->columns[1], int64_t)[row] = changes->xid;
-    vector_flat(&out->columns[2], StrView)[row] = strview_make(message.ptr, message.len);
+    vector_flat(&out->columns[0], StrView)[row] = lsn_value(message.lsn);
+    vector_flat(&out->columns[1], int64_t)[row] = message.xid;
+    vector_flat(&out->columns[2], StrView)[row] =
+        strview_make(message.bytes.ptr, message.bytes.len);
     return true;
 }
 
@@ -217,7 +222,8 @@ Status stream_read_changes(FuncCall *function, const Datum *args, uint32_t args_
                          .args = args};
         if (session_is_on_loop(call.session))
             return STATUS_TO_POOL;
-        TRY(read_changes(&call, function->func->variant, changes));
+        TRY(read_changes(&call, function->func->variant, function->func->columns[2] == OID_TEXT,
+                         changes));
     }
     while (out->rows_count < BATCH_ROWS_MAX && !*done)
         *done = !put_message(changes, out);
@@ -267,6 +273,7 @@ Status stream_write_slots(Session *session, Ctx *ctx, RowWriter *writer)
         writer_lsn(writer, slot->user ? slot->sent_ts : 0);
         writer_nonzero(writer, slot->replied_us);
         writer_int(writer, (int64_t)stream_node(session_node(session))->journal_bytes);
+        writer_c(writer, slot->publication ? "wal2json" : "pgoutput");
         writer_end(writer);
     }
     return st;

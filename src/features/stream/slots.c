@@ -5,13 +5,14 @@
 #include "features/stream/slots.h"
 
 #include "catalog/stream/subscription.h"
+#include "features/stream/all_tables.h"
 #include "features/stream/stream_int.h"
 #include "monitor/replication.h"
 #include "os/clock.h"
 #include "storage/export/timeline.h"
 #include "txn/remote.h"
 
-#define FORMAT 1u
+enum { FORMAT_PGOUTPUT = 1, FORMAT_WAL2JSON = 2 /* ends with its publication */ };
 
 struct Slots {
     Scope *scope;
@@ -57,7 +58,9 @@ static Status read_rows(Ctx *ctx, Scope *scope, Storage *storage, SlotList *out)
         slot.timeline = bytes_take_u64(&row);
         slot.confirmed_ts = slot.stored_ts = bytes_take_u64(&row);
         slot.is_lost = bytes_take_u8(&row);
-        if (format != FORMAT || row.bad || key.len > NAME_BYTES_MAX)
+        slot.publication = format == FORMAT_WAL2JSON ? bytes_take_u32(&row) : OID_INVALID;
+        if ((format != FORMAT_PGOUTPUT && format != FORMAT_WAL2JSON) || row.bad ||
+            key.len > NAME_BYTES_MAX)
             FAIL(ctx, E_DATA_CORRUPTED, "a replication slot cannot be read");
         memcpy(slot.name, key.ptr, key.len);
         array_push(scope, out, slot);
@@ -76,11 +79,13 @@ static Status store_locked(Ctx *ctx, Node *node, Slot *slot, bool drops)
     StrBuf row = {0};
     Timestamp ts;
 
-    bytes_put_u8(&row, FORMAT);
+    bytes_put_u8(&row, slot->publication ? FORMAT_WAL2JSON : FORMAT_PGOUTPUT);
     bytes_put_u32(&row, slot->database);
     bytes_put_u64(&row, slot->timeline);
     bytes_put_u64(&row, slot->confirmed_ts);
     bytes_put_u8(&row, slot->is_lost);
+    if (slot->publication)
+        bytes_put_u32(&row, slot->publication);
     TRY(drops ? writeset_delete(ctx, set, RELATION_SLOTS, str_from(slot->name), TIMESTAMP_MAX)
               : writeset_put(ctx, set, RELATION_SLOTS, str_from(slot->name), strbuf_str(&row),
                              TIMESTAMP_MAX));
@@ -203,27 +208,34 @@ done:
     return st;
 }
 
-Status slot_create(Ctx *ctx, Session *session, Str name, Str plugin, bool is_temporary, Txn **pin)
+static Status check_creation_locked(Ctx *ctx, Session *session, Str name)
+{
+    Status st = OK;
+    const Slots *slots = stream_node(session_node(session))->slots;
+
+    TRY(check_access_locked(ctx, session));
+    TRY(slot_check_name(ctx, name));
+    if (find_locked(slots, name))
+        FAIL(ctx, E_DUPLICATE_OBJECT, "replication slot \"%.*s\" already exists", (int)name.len,
+             name.ptr);
+    if (slots->list.count >= settings_int(session_settings(session), SETTING_MAX_REPLICATION_SLOTS))
+        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "all replication slots are in use");
+done:
+    return st;
+}
+
+static Status create(Ctx *ctx, Session *session, Str name, Oid publication, bool is_temporary,
+                     Txn **pin)
 {
     Status st = OK;
     Node *node = session_node(session);
     Slot slot = {.database = session_database_oid(session),
+                 .publication = publication,
                  .owner = is_temporary ? session_info(session)->backend_pid : 0};
     const Snapshot *snapshot;
 
-    *pin = NULL;
     mutex_lock(&stream_node(node)->slots->mutex);
-    TRY(check_access_locked(ctx, session));
-    TRY(slot_check_name(ctx, name));
-    if (!str_is(plugin, "pgoutput"))
-        FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "output plugin \"%.*s\" is not supported; use pgoutput",
-             (int)plugin.len, plugin.ptr);
-    if (find_locked(stream_node(node)->slots, name))
-        FAIL(ctx, E_DUPLICATE_OBJECT, "replication slot \"%.*s\" already exists", (int)name.len,
-             name.ptr);
-    if (stream_node(node)->slots->list.count >=
-        settings_int(session_settings(session), SETTING_MAX_REPLICATION_SLOTS))
-        FAIL(ctx, E_PROGRAM_LIMIT_EXCEEDED, "all replication slots are in use");
+    TRY(check_creation_locked(ctx, session, name));
     TRY(txn_begin(ctx, node->txns,
                   &(TxnOptions){.isolation = ISOLATION_REPEATABLE_READ, .read_only = true}, pin));
     TRY(txn_statement_begin(ctx, *pin, false, &snapshot)); /* at or above every floor so far */
@@ -237,6 +249,29 @@ done:
     st = unlock_durably(ctx, node, st);
     if (st != OK && *pin)
         txn_abort(*pin);
+    return st;
+}
+
+Status slot_create(Ctx *ctx, Session *session, Str name, Str plugin, bool is_temporary, Txn **pin)
+{
+    Status st = OK;
+    Node *node = session_node(session);
+    Oid publication;
+
+    *pin = NULL;
+    if (str_is(plugin, "pgoutput"))
+        return create(ctx, session, name, OID_INVALID, is_temporary, pin);
+    mutex_lock(&stream_node(node)->slots->mutex);
+    st = check_creation_locked(ctx, session, name);
+    mutex_unlock(&stream_node(node)->slots->mutex);
+    TRY(st);
+    if (!str_is(plugin, "wal2json"))
+        FAIL(ctx, E_FEATURE_NOT_SUPPORTED,
+             "output plugin \"%.*s\" is not supported; use pgoutput or wal2json", STR_ARGS(plugin));
+    TRY(all_tables_begin(ctx, session, &publication));
+    st = create(ctx, session, name, publication, is_temporary, pin);
+    all_tables_end(node);
+done:
     return st;
 }
 

@@ -12,6 +12,7 @@ typedef struct Slots Slots;
 typedef struct Slot {
     char name[NAME_BYTES_MAX + 1];
     Oid database;
+    Oid publication; /* of a wal2json slot, see all_tables.h; 0: the plugin is pgoutput */
     uint64_t timeline;
     Timestamp confirmed_ts, stored_ts; /* the journal is kept after the second */
     bool is_lost;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arbitrary bytes as a replication command, and as an entry of the change journal.
+// Arbitrary bytes as a replication command with wal2json's options, and as an entry of the journal.
 #include "features/stream/pgoutput.h"
 #include "features/stream/stream_int.h"
+#include "features/stream/wal2json_options.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count);
 
@@ -37,6 +38,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     Status st = change_entry_decode(text, &entry)
                     ? decode(&ctx, scope, &entry)
                     : stream_parse_command(&ctx, scope, text, &statements);
+    if (st == OK && statements.count) {
+        const AstNode *command = ((const AstStatement *)statements.items[0])->body;
+        st = json_options_read(&ctx, scope, (const AstSenderCommand *)command, &(JsonOptions){0});
+    }
     ASSERT(st == ctx.error.status);
     ctx_free(&ctx);
     scope_close(scope);

@@ -13,6 +13,7 @@ typedef struct StreamNode {
     Slots *slots;
     SubscriptionWorkers *subscriptions;
     _Atomic uint64_t journal_bytes;
+    _Atomic bool changes_all_tables; /* all_tables.c */
 } StreamNode;
 
 typedef struct StreamSession {

@@ -4,6 +4,8 @@
 // nodes of sets, whose journals are trimmed by calls from here.
 #include "features/stream/stream_int.h"
 
+#include "catalog/stream/publication.h"
+#include "features/stream/all_tables.h"
 #include "os/resources.h"
 #include "storage/export/attachment.h"
 #include "storage/journal/journal.h"
@@ -15,14 +17,18 @@ typedef struct StreamUpkeep {
     Node *node;
     uint64_t catalog_version;
     uint64_t bytes_max;
-    bool has_published; /* at some time since the start */
+    bool has_published;  /* at some time since the start */
+    bool has_all_tables; /* likewise, a publication for wal2json */
     JournalMeter meter;
 } StreamUpkeep;
 
-static bool note_publication(void *arg, const Object *object UNUSED)
+static bool note_publication(void *arg, const Object *object)
 {
-    *(bool *)arg = true;
-    return false;
+    StreamUpkeep *self = arg;
+
+    self->has_published = true;
+    self->has_all_tables |= publication_is_for_slots((const Publication *)object);
+    return !self->has_all_tables;
 }
 
 static Status trim(Ctx *ctx, StreamUpkeep *self, Timestamp floor_ts)
@@ -53,8 +59,8 @@ Status stream_trim_journal(Job *job)
     SlotList slots;
     Slot lost;
 
-    if (!self->has_published && self->catalog_version != catalog_version(catalog))
-        catalog_each(catalog, OBJECT_PUBLICATION, note_publication, &self->has_published);
+    if (!self->has_all_tables && self->catalog_version != catalog_version(catalog))
+        catalog_each(catalog, OBJECT_PUBLICATION, note_publication, self);
     self->catalog_version = catalog_version(catalog);
     TRY(slots_list(ctx, scope, node, &slots));
     self->has_published |= slots.count > 0;
@@ -69,7 +75,7 @@ Status stream_trim_journal(Job *job)
     uint64_t bytes = stream_node(node)->journal_bytes;
     bool fills_disk = node->dir && disk_space_is_taken_by(resources_disk_space(node->dir), bytes);
     if (!stores || (bytes <= self->bytes_max && !fills_disk))
-        return OK;
+        return self->has_all_tables ? all_tables_drop_unused(ctx, scope, node, catalog) : OK;
     TRY(slots_lose_oldest(ctx, node, &lost));
     if (*lost.name)
         node_warn(node, scope_printf(scope, "invalidated replication slot \"%s\": its changes %s",

@@ -23,8 +23,11 @@ Published *published_new(const Catalog *catalog, Scope *scope, const Table *tabl
     bool *is_identity = scope_new_array(scope, bool, table->columns_count + 1);
     for (uint32_t i = 0; i < table->columns_count; i++)
         is_identity[i] = table_identity_has(table, &table->columns[i]);
-    for (uint32_t i = 0; i < list.count; i++)
+    for (uint32_t i = 0; i < list.count; i++) {
         published->kinds |= list.data[i].publication->kinds;
+        if (!publication_is_for_slots(list.data[i].publication))
+            published->checked_kinds |= list.data[i].publication->kinds;
+    }
     published->versioned = table_is_versioned(&table->object) ? table : NULL;
     published->memberships = list;
     published->shape = shape_encode(catalog, scope, table, &list);

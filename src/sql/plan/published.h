@@ -12,6 +12,7 @@ typedef struct Published {
     PublishedIn memberships;
     const Table *versioned; /* NULL unless it is a multi-writer table */
     uint8_t kinds;          /* ChangeKind, of any publication */
+    uint8_t checked_kinds;  /* of those that need a replica identity */
     Str shape;
     const bool *is_identity; /* by column */
     bool has_identity, is_full;

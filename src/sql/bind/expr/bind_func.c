@@ -86,7 +86,7 @@ static bool takes_count(const FuncInfo *info, const Call *call)
     uint32_t fixed = info->args_count, given = call->args_count;
 
     if (info->variadic != OID_INVALID)
-        return call->variadic ? given == fixed + 1 : given > fixed;
+        return call->variadic ? given == fixed + 1 : given + info->defaults_count > fixed;
     return !call->variadic && given <= fixed && given + info->defaults_count >= fixed;
 }
 
