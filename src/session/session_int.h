@@ -187,6 +187,7 @@ struct Session {
     bool has_start; /* io.now_us is the start of the transaction that is about to begin */
     int64_t run_started_ns, slow_ns; /* who takes longer leaves his plan */
     StrBuf slow_plan;
+    const HypotheticalIndexes *hypothetical; /* for the next call of session_plan alone */
     ParseCache parsed;
     Routing routing;
     Tenancy tenancy;

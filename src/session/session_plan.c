@@ -263,6 +263,8 @@ Status session_plan(Session *session, const AstNode *ast, Str text, SqlType **pa
 
     session_bind_env(session, &env, *params, *params_count);
     env.text = text;
+    env.planner.hypothetical = session->hypothetical;
+    session->hypothetical = NULL; /* statements that run during planning must not use them */
     TrackedWork work = session_track_begin(session, ast, true);
     Status st = plan_statement(session, &env, ast, params, params_count, out);
 

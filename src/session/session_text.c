@@ -5,6 +5,7 @@
 #include "session/session_text.h"
 #include "exec/offload/offload.h"
 #include "explain/explain.h"
+#include "session/feature/registry.h"
 
 #include "os/clock.h"
 #include "session/route/delegation.h"
@@ -394,6 +395,8 @@ static Status explain_query(Session *session, Run *run, ExplainOptions options)
 
     TRY(session_txn_ensure(session));
     TRY(explained(session, run, &e.what));
+    if (!options.analyze)
+        session->hypothetical = features_hypothetical_indexes(session, run->scope);
     TRY(make_plan(session, &e));
     TRY(fill_counters(session, run, &e, options.analyze));
     ExplainTree tree = {.root = plan_explain(run->scope, e.plan.plan, options.costs, &e.counters)};

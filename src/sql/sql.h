@@ -21,6 +21,10 @@ typedef enum PlannerMethod {
 } PlannerMethod;
 
 /* What binding a statement may look at. */
+/* Indexes that only EXPLAIN knows; see optimise/paths/hypothetical.h. */
+typedef ARRAY(const Index *) HypotheticalIndexes;
+#define RELATION_HYPOTHETICAL UINT32_MAX
+
 typedef struct PlannerSettings {
     FastPaths fast_paths;
     uint32_t disabled;            /* bits of PlannerMethod */
@@ -33,6 +37,7 @@ typedef struct PlannerSettings {
     bool underestimates;          /* dbaspot.underestimate_filters */
     int32_t fragment_rows;        /* dbaspot.fragment_rows */
     uint32_t operator_kib;        /* its share of a tenant's or group's memory; 0: no limit */
+    const HypotheticalIndexes *hypothetical; /* may be NULL */
 } PlannerSettings;
 
 typedef struct BindEnv {

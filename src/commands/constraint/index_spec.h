@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The description of an index that a command is about to create, for CREATE INDEX or for a key.
-// Plain data.
+// The thread that runs the command.
 #ifndef DBASPOT_COMMANDS_CONSTRAINT_INDEX_SPEC_H
 #define DBASPOT_COMMANDS_CONSTRAINT_INDEX_SPEC_H
 
@@ -21,5 +21,10 @@ typedef struct IndexSpec {
     Str comment, options;
     uint32_t included_count, *included; /* INCLUDE: column ids */
 } IndexSpec;
+
+/* The index as `object`, with its entries in `relation`. Nothing is changed or reserved. */
+struct Ddl;
+Index *ddl_index_of_spec(struct Ddl *d, const Table *table, const IndexSpec *spec, Object object,
+                         RelationId relation);
 
 #endif

@@ -39,20 +39,6 @@
 
 #include <ctype.h>
 
-/* One call. */
-typedef struct Describe {
-    Ctx *ctx;
-    Scope *scope;
-    const BindEnv *env;
-    const Catalog *catalog;
-    const Datum *args;
-    uint32_t args_count;
-    const Table *table; /* whose columns expressions refer to; may be NULL */
-    StrBuf out;
-    bool found;     /* else the answer is NULL */
-    bool is_copied; /* the text must make the very same object again */
-} Describe;
-
 static int64_t arg_number(const Describe *call, uint32_t at)
 {
     const Datum *arg = &call->args[at];
@@ -76,11 +62,11 @@ static Str arg_text(const Describe *call, uint32_t at)
 }
 
 /* Pretty-printing asked for: the last boolean argument. */
-static bool arg_pretty(const Describe *call)
+bool describe_is_pretty(const Describe *call)
 {
-    const Datum *last = &call->args[call->args_count - 1];
+    const Datum *last = call->args_count > 1 ? &call->args[call->args_count - 1] : NULL;
 
-    return call->args_count > 1 && last->type.oid == OID_BOOL && last->boolean;
+    return last && last->type.oid == OID_BOOL && last->boolean;
 }
 
 static const Object *find_relation(const BindEnv *env, const AstName *name)
@@ -117,7 +103,7 @@ done:
     return st;
 }
 
-static void append_qualified(Describe *call, const Object *object)
+void describe_append_qualified(Describe *call, const Object *object)
 {
     const Object *schema = catalog_by_oid(call->catalog, object->schema);
 
@@ -127,115 +113,10 @@ static void append_qualified(Describe *call, const Object *object)
 
 // --- indexes and constraints --------------------------------------------------------------------
 
-static void append_expr(Describe *call, Str sql)
+void describe_append_expr(Describe *call, Str sql)
 {
-    strbuf_append_str(&call->out,
-                      ddl_show_stored(call->env, call->scope, call->table, sql, arg_pretty(call)));
-}
-
-static void append_opclass(Describe *call, const Index *index, const IndexColumn *column)
-{
-    const OpClass *opclass =
-        column->opclass ? opclass_of(index->method, column->opclass, column->key.type.oid) : NULL;
-
-    if (opclass == NULL)
-        return;
-    strbuf_append_char(&call->out, ' ');
-    sql_append_extension_schema(&call->out, call->env, opclass->extension);
-    strbuf_append_c(&call->out, opclass->name);
-}
-
-static void append_index_options(Describe *call, Str options)
-{
-    bool quoted = false;
-
-    if (options.len == 0)
-        return;
-    strbuf_append_c(&call->out, " WITH (");
-    for (const char *c = str_to_c(call->scope, options); *c; c++) {
-        if (*c == '=')
-            quoted = c[1] < 'a' || !strncmp(c + 1, "on", 2) || c[1] == 't' ||
-                     c[1] == 'f'; /* a number or a reserved word */
-        if (*c == ',')
-            strbuf_append_c(&call->out, quoted ? "', " : ", ");
-        else
-            strbuf_printf(&call->out, "%c%s", *c, *c == '=' && quoted ? "'" : "");
-    }
-    strbuf_append_c(&call->out, quoted ? "')" : ")");
-}
-
-/* With `index`, also the operator class and the order. */
-static void append_index_column(Describe *call, const Table *table, const IndexColumn *column,
-                                const Index *index)
-{
-    const KeyColumn *key = &column->key;
-    AstName written = {0};
-
-    if (column->column != UINT32_MAX)
-        sql_quote_identifier(&call->out,
-                             table->columns[ddl_column_by_id(table, column->column)].name);
-    else
-        strbuf_append_str(&call->out,
-                          describe_index_key(call->scope, call->env, table, column->expr_sql,
-                                             arg_pretty(call), call->is_copied ? NULL : &written));
-    if (index == NULL)
-        return;
-    const Collation *collation = catalog_collation(call->catalog, column->collation);
-    if (collation) {
-        strbuf_append_c(&call->out, " COLLATE ");
-        if (collation->head.object.schema == OID_SCHEMA_PG_CATALOG)
-            sql_quote_identifier(&call->out, collation->head.object.name);
-        else
-            ddl_append_name(&call->out, call->env, &collation->head.object);
-    } else if (written.name.ptr) {
-        strbuf_append_c(&call->out, " COLLATE ");
-        sql_quote_name(&call->out, &written);
-    }
-    append_opclass(call, index, column);
-    if (key->descending)
-        strbuf_append_c(&call->out, key->nulls_first ? " DESC" : " DESC NULLS LAST");
-    else if (key->nulls_first)
-        strbuf_append_c(&call->out, " NULLS FIRST");
-}
-
-static void append_included(Describe *call, const Table *table, const Index *index)
-{
-    for (uint32_t i = 0; i < index->included_count; i++) {
-        strbuf_append_c(&call->out, i ? ", " : " INCLUDE (");
-        sql_quote_identifier(&call->out,
-                             table->columns[ddl_column_by_id(table, index->included[i])].name);
-    }
-    if (index->included_count)
-        strbuf_append_char(&call->out, ')');
-}
-
-static void append_index_constraint(Describe *call, const Table *table, const Index *index)
-{
-    bool excludes = index->exclusion && !index->is_temporal;
-
-    if (excludes)
-        strbuf_printf(&call->out, "EXCLUDE USING %s", index_methods[index->method].name);
-    else
-        strbuf_printf(&call->out, "%s%s", index->primary ? "PRIMARY KEY" : "UNIQUE",
-                      index->nulls_not_distinct ? " NULLS NOT DISTINCT" : "");
-    for (uint32_t i = 0; i < index->columns_count; i++) {
-        strbuf_append_c(&call->out, i ? ", " : " (");
-        append_index_column(call, table, &index->columns[i], excludes ? index : NULL);
-        if (excludes)
-            constraint_append_exclusion(&call->out, call->env, index, i);
-    }
-    strbuf_append_c(&call->out, index->is_temporal ? " WITHOUT OVERLAPS)" : ")");
-    append_included(call, table, index);
-    if (excludes)
-        append_index_options(call, index->options);
-    if (index->predicate_sql.len) {
-        strbuf_append_c(&call->out, " WHERE (");
-        append_expr(call, index->predicate_sql);
-        strbuf_append_char(&call->out, ')');
-    }
-    if (index->deferrable)
-        strbuf_append_c(&call->out, index->initially_deferred ? " DEFERRABLE INITIALLY DEFERRED"
-                                                              : " DEFERRABLE");
+    strbuf_append_str(&call->out, ddl_show_stored(call->env, call->scope, call->table, sql,
+                                                  describe_is_pretty(call)));
 }
 
 static Status describe_index(Describe *call)
@@ -249,41 +130,16 @@ static Status describe_index(Describe *call)
     const Table *table = (const Table *)catalog_by_oid(call->catalog, index->table);
     call->table = table;
     call->found = true;
-    if (only > 0) {
-        if (only <= index->columns_count)
-            append_index_column(call, table, &index->columns[only - 1], NULL);
-        else if (only <= index->columns_count + index->included_count)
-            sql_quote_identifier(&call->out,
-                                 table
-                                     ->columns[ddl_column_by_id(
-                                         table, index->included[only - 1 - index->columns_count])]
-                                     .name);
-        return OK;
-    }
-    strbuf_printf(&call->out, "CREATE %sINDEX ",
-                  index_is_unique(index) || index->is_temporal ? "UNIQUE " : "");
-    sql_quote_identifier(&call->out, object->name);
-    strbuf_append_c(&call->out, catalog_partition_key(call->catalog, call->scope, index->table)
-                                    ? " ON ONLY "
-                                    : " ON ");
-    if (arg_pretty(call))
-        ddl_append_name(&call->out, call->env, &table->object);
-    else
-        append_qualified(call, &table->object);
-    strbuf_printf(&call->out, " USING %s", index_methods[index->method].name);
-    for (uint32_t i = 0; i < index->columns_count; i++) {
-        strbuf_append_c(&call->out, i ? ", " : " (");
-        append_index_column(call, table, &index->columns[i], index);
-    }
-    strbuf_append_char(&call->out, ')');
-    append_included(call, table, index);
-    if (index->nulls_not_distinct)
-        strbuf_append_c(&call->out, " NULLS NOT DISTINCT");
-    append_index_options(call, index->options);
-    if (index->predicate_sql.len) {
-        strbuf_append_c(&call->out, " WHERE ");
-        append_expr(call, index->predicate_sql);
-    }
+    if (only <= 0)
+        index_text_append(call, table, index);
+    else if (only <= index->columns_count)
+        index_text_append_column(call, table, &index->columns[only - 1], NULL);
+    else if (only <= index->columns_count + index->included_count)
+        sql_quote_identifier(
+            &call->out,
+            table
+                ->columns[ddl_column_by_id(table, index->included[only - 1 - index->columns_count])]
+                .name);
     return OK;
 }
 
@@ -329,7 +185,7 @@ static void append_domain_check(Describe *call, const UserType *domain, Str sql)
     Column value = {.name = STR("value"), .type = domain->base, .domain = domain->base_domain};
 
     call->table = &(Table){.columns = &value, .columns_count = 1};
-    append_expr(call, sql);
+    describe_append_expr(call, sql);
     call->table = NULL;
     char *copy = scope_strndup(call->scope, call->out.ptr + start, call->out.len - start),
          quote = 0;
@@ -407,11 +263,11 @@ static Status describe_constraint(Describe *call)
         if (of_domain)
             append_domain_check(call, search.domain, search.check->expr_sql);
         else
-            append_expr(call, search.check->expr_sql);
+            describe_append_expr(call, search.check->expr_sql);
         strbuf_printf(&call->out, ")%s%s", search.check->no_inherit ? " NO INHERIT" : "",
                       constraint_state(search.check->not_enforced, search.check->not_valid));
     } else if (search.index) {
-        append_index_constraint(call, search.table, search.index);
+        index_text_append_constraint(call, search.table, search.index);
     } else if (search.key) {
         constraint_append_foreign_key(&call->out, call->env, search.table, search.key);
     }
@@ -443,7 +299,8 @@ static Status describe_view(Describe *call)
     TRY(ddl_display_view(call->ctx, call->scope, env, (const View *)object, &query));
     bool wraps = call->args_count > 1 && call->args[1].type.oid == OID_INT4; /* implies pretty */
 
-    strbuf_append_str(&call->out, show_query(call->scope, env, query, wraps || arg_pretty(call)));
+    strbuf_append_str(&call->out,
+                      show_query(call->scope, env, query, wraps || describe_is_pretty(call)));
     strbuf_append_char(&call->out, ';');
     call->found = true;
 done:
@@ -460,10 +317,11 @@ static Status describe_expr(Describe *call)
     if (relation && is_foreign_table(relation))
         call->table = foreign_as_table(call->scope, (const View *)relation);
     Str policy;
-    if (ddl_display_policy(call->scope, call->env, arg_text(call, 0), arg_pretty(call), &policy))
+    if (ddl_display_policy(call->scope, call->env, arg_text(call, 0), describe_is_pretty(call),
+                           &policy))
         strbuf_append_str(&call->out, policy);
     else
-        append_expr(call, arg_text(call, 0));
+        describe_append_expr(call, arg_text(call, 0));
     call->found = true;
     return OK;
 }
@@ -505,7 +363,7 @@ static Status describe_serial(Describe *call)
     catalog_each(call->catalog, OBJECT_SEQUENCE, find_owned, &search);
     call->found = search.found != NULL;
     if (search.found)
-        append_qualified(call, search.found);
+        describe_append_qualified(call, search.found);
 done:
     return st;
 }
@@ -797,7 +655,7 @@ static Status describe_rule(Describe *call)
 
     if (object == NULL)
         return OK;
-    ddl_append_rule(&call->out, call->env, object, arg_pretty(call));
+    ddl_append_rule(&call->out, call->env, object, describe_is_pretty(call));
     call->found = object->kind == OBJECT_REWRITE_RULE;
     return call->found ? OK : describe_view(call);
 }

@@ -21,5 +21,7 @@ typedef enum DefinitionKind {
 /* What pg_get_constraintdef, pg_get_indexdef or pg_get_triggerdef gives, in `scope`. */
 Status describe_definition(Ctx *ctx, Scope *scope, const BindEnv *env, DefinitionKind kind,
                            Oid object, Str *out);
+/* The same for an index that need not be in the catalog, nor have a name. */
+Str describe_index_definition(Ctx *ctx, Scope *scope, const BindEnv *env, const Index *index);
 
 #endif

@@ -8,6 +8,31 @@
 #include "catalog/system_views.h"
 #include "sql/sql.h"
 
+/* One call. */
+typedef struct Describe {
+    Ctx *ctx;
+    Scope *scope;
+    const BindEnv *env;
+    const Catalog *catalog;
+    const Datum *args;
+    uint32_t args_count;
+    const Table *table; /* whose columns expressions refer to; may be NULL */
+    StrBuf out;
+    bool found;     /* else the answer is NULL */
+    bool is_copied; /* the text must make the very same object again */
+} Describe;
+
+bool describe_is_pretty(const Describe *call);
+void describe_append_qualified(Describe *call, const Object *object);
+void describe_append_expr(Describe *call, Str sql);
+
+/* index_text.c */
+void index_text_append(Describe *call, const Table *table, const Index *index);
+void index_text_append_constraint(Describe *call, const Table *table, const Index *index);
+/* With `index`, also the operator class and the order. */
+void index_text_append_column(Describe *call, const Table *table, const IndexColumn *column,
+                              const Index *index);
+
 /* NULL if there is none. */
 const Object *describe_find_relation(const BindEnv *env, const AstName *name);
 const SystemView *describe_find_system_view(const AstName *name);

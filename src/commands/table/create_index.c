@@ -8,6 +8,7 @@
 #include "commands/options.h"
 #include "commands/partition/partition_ddl.h"
 #include "commands/stored/stored.h"
+#include "commands/table/hypothetical_index.h"
 #include "commands/table/index_method.h"
 #include "commands/table/online.h"
 #include "commands/table/vector_index.h"
@@ -156,15 +157,56 @@ static Status wrong_relation(Ddl *d, const Object *object)
     return st;
 }
 
+static Status start_spec(Ddl *d, const AstCreateIndex *ast, IndexSpec *spec)
+{
+    Status st = check_supported(d, ast);
+
+    *spec = (IndexSpec){
+        .name = ast->name, .unique = ast->unique, .nulls_not_distinct = ast->nulls_not_distinct};
+    return st == OK ? ddl_index_method(d, ast->method, &ast->options, spec) : st;
+}
+
+static Status finish_spec(Ddl *d, const AstCreateIndex *ast, const Table *table, IndexSpec *spec)
+{
+    Status st = OK;
+
+    spec->columns = scope_new_array(d->scope, IndexColumn, ast->keys.count);
+    spec->name_parts = scope_new_array(d->scope, Str, ast->keys.count);
+    for (uint32_t i = 0; i < ast->keys.count; i++)
+        TRY(add_key(d, table, (const AstIndexKey *)ast->keys.items[i], spec));
+    TRY(add_included(d, table, &ast->including, spec));
+    TRY(ddl_check_index_spec(d, spec));
+    if (ast->where)
+        TRY(add_predicate(d, table, ast->where, spec));
+done:
+    return st;
+}
+
+Status ddl_hypothetical_index(Ctx *ctx, Scope *scope, BindEnv *bind, const AstCreateIndex *ast,
+                              const Table *table, Index **out)
+{
+    Status st = OK;
+    DdlEnv env = {.bind = bind, .exec.catalog = (Catalog *)bind->catalog}; /* which is only read */
+    Object object = {
+        .kind = OBJECT_INDEX, .database = table->object.database, .schema = table->object.schema};
+    IndexSpec spec;
+    Ddl d;
+
+    ddl_init(&d, ctx, scope, &env);
+    TRY(start_spec(&d, ast, &spec));
+    TRY(finish_spec(&d, ast, table, &spec));
+    *out = ddl_index_of_spec(&d, table, &spec, object, RELATION_HYPOTHETICAL);
+done:
+    return st;
+}
+
 Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
 {
     Status st = OK;
-    IndexSpec spec = {
-        .name = ast->name, .unique = ast->unique, .nulls_not_distinct = ast->nulls_not_distinct};
     const Object *object;
+    IndexSpec spec;
 
-    TRY(check_supported(d, ast));
-    TRY(ddl_index_method(d, ast->method, &ast->options, &spec));
+    TRY(start_spec(d, ast, &spec));
     TRY(ddl_open(d, &ast->table->name,
                  (OpenSpec){.lock = ast->concurrently ? TABLE_SHARE_UPDATE_EXCLUSIVE : TABLE_SHARE},
                  &object));
@@ -175,14 +217,7 @@ Status ddl_create_index(Ddl *d, const AstCreateIndex *ast)
     if (object->kind != OBJECT_TABLE)
         return wrong_relation(d, object);
     const Table *table = (const Table *)object;
-    spec.columns = scope_new_array(d->scope, IndexColumn, ast->keys.count);
-    spec.name_parts = scope_new_array(d->scope, Str, ast->keys.count);
-    for (uint32_t i = 0; i < ast->keys.count; i++)
-        TRY(add_key(d, table, (const AstIndexKey *)ast->keys.items[i], &spec));
-    TRY(add_included(d, table, &ast->including, &spec));
-    TRY(ddl_check_index_spec(d, &spec));
-    if (ast->where)
-        TRY(add_predicate(d, table, ast->where, &spec));
+    TRY(finish_spec(d, ast, table, &spec));
     if (ast->if_not_exists && catalog_relation(d->catalog, object->schema, ast->name)) {
         ddl_notice(d, "42P07", "relation \"%.*s\" already exists, skipping", STR_ARGS(ast->name));
         return OK;

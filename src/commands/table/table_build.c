@@ -612,15 +612,15 @@ Str ddl_index_name(Ddl *d, const Table *table, const IndexSpec *spec)
     return ddl_choose_name(d, parts, table->object.schema, &taken);
 }
 
-Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clustered)
+Index *ddl_index_of_spec(Ddl *d, const Table *table, const IndexSpec *spec, Object object,
+                         RelationId relation)
 {
     Index *index = scope_new(d->scope, Index);
-    Str name = ddl_index_name(d, table, spec);
 
     *index = (Index){
-        .object = ddl_new_object(d, OBJECT_INDEX, table->object.schema, name),
+        .object = object,
         .table = table->object.oid,
-        .relation_id = clustered ? table->relation_id : sharding_index_relation(d, table),
+        .relation_id = relation,
         .unique = spec->unique,
         .method = spec->method,
         .exclusion = spec->exclusion,
@@ -629,7 +629,7 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
         .initially_deferred = spec->initially_deferred,
         .options = spec->options,
         .primary = spec->primary,
-        .clustered = clustered,
+        .clustered = relation == table->relation_id,
         .constraint = spec->constraint,
         .columns_count = spec->columns_count,
         .columns = spec->columns,
@@ -644,6 +644,16 @@ Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clu
     index_edition_set_current(d->scope, index);
     if (storage_has_current_format(catalog_storage(d->catalog))) /* earlier releases write none */
         index_add_cells(d->scope, index);
+    return index;
+}
+
+Index *ddl_new_index(Ddl *d, const Table *table, const IndexSpec *spec, bool clustered)
+{
+    Object object =
+        ddl_new_object(d, OBJECT_INDEX, table->object.schema, ddl_index_name(d, table, spec));
+    Index *index = ddl_index_of_spec(
+        d, table, spec, object, clustered ? table->relation_id : sharding_index_relation(d, table));
+
     if (spec->constraint)
         index->constraint_oid = catalog_new_oid(d->catalog);
     return index;

@@ -6,7 +6,7 @@
 
 static bool binds_to_node(const void *state)
 {
-    return ((const ContribSession *)state)->links != NULL;
+    return ((const ContribSession *)state)->links != NULL || hypopg_is_in_use(state);
 }
 
 static const Declaration declarations[] = {
@@ -16,4 +16,5 @@ static const Declaration declarations[] = {
 
 Feature contrib_feature = {.declarations = declarations,
                            .session_bytes = sizeof(ContribSession),
-                           .binds_to_node = binds_to_node};
+                           .binds_to_node = binds_to_node,
+                           .add_hypothetical_indexes = hypopg_add_indexes};

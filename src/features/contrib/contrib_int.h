@@ -11,7 +11,12 @@
 #include "catalog/declare/prototypes.def"
 
 typedef struct ContribSession {
-    struct Link *links; /* the open connections of dblink */
+    struct Link *links;                  /* the open connections of dblink */
+    struct Hypotheticals *hypotheticals; /* may be NULL */
 } ContribSession;
+
+/* hypopg.c */
+bool hypopg_is_in_use(const ContribSession *state);
+void hypopg_add_indexes(Session *session, Scope *scope, HypotheticalIndexes *out);
 
 #endif

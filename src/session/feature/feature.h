@@ -47,6 +47,8 @@ typedef struct Feature {
     /* These two are called only for sessions that have such a state. */
     void (*on_event)(Session *session, void *state, FeatureEvent event);
     bool (*binds_to_node)(const void *state); /* the session must not move to another node */
+    /* For EXPLAIN without ANALYZE, in a session that has a state. */
+    void (*add_hypothetical_indexes)(Session *session, Scope *scope, HypotheticalIndexes *out);
     /* When a branch is first opened, before any job or client: ends what only its parent may go on
        with. It is repeated after a crash. */
     Status (*start_branch)(Ctx *ctx, Node *node);

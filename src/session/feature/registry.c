@@ -49,6 +49,17 @@ void features_notify(Session *session, FeatureEvent event)
     }
 }
 
+const HypotheticalIndexes *features_hypothetical_indexes(Session *session, Scope *scope)
+{
+    HypotheticalIndexes *indexes = scope_new(scope, HypotheticalIndexes);
+
+    for (uint32_t i = 0; session->features && i < registry.count; i++) {
+        if (session->features[i] && registry.all[i]->add_hypothetical_indexes)
+            registry.all[i]->add_hypothetical_indexes(session, scope, indexes);
+    }
+    return indexes->count ? indexes : NULL;
+}
+
 bool features_bind_to_node(const Session *session)
 {
     for (uint32_t i = 0; session->features && i < registry.count; i++) {

@@ -9,6 +9,8 @@
 
 void features_notify(Session *session, FeatureEvent event);
 bool features_bind_to_node(const Session *session);
+/* NULL if the session has none. */
+const HypotheticalIndexes *features_hypothetical_indexes(Session *session, Scope *scope);
 const CommandDialect *features_dialect(void);
 const Erasure *features_erasure(void);
 

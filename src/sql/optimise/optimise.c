@@ -15,6 +15,7 @@
 #include "sql/optimise/old_snapshot.h"
 #include "sql/optimise/paced.h"
 #include "sql/optimise/paths/early.h"
+#include "sql/optimise/paths/hypothetical.h"
 #include "sql/optimise/paths/nearest.h"
 #include "sql/optimise/unread.h"
 #include "sql/optimise/unused_joins.h"
@@ -71,6 +72,8 @@ static void survey_plan(Survey *s, Plan *plan)
         s->status = old_snapshot_adapt_scan(s->optimiser, plan);
     if (s->status != OK)
         return;
+    if (plan->kind == PLAN_SCAN)
+        hypothetical_adapt_scan(s->optimiser, plan);
     if (++s->depth > OPTIMISE_DEPTH_MAX) {
         s->status = error_raise(ctx, E_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
         error_hint(ctx, "The statement's plan is more than %d nodes deep.", OPTIMISE_DEPTH_MAX);
