@@ -5,6 +5,7 @@
 #include "func/agg.h"
 #include "func/numeric/sum.h"
 #include "types/datetime.h"
+#include "types/decimal/scaled.h"
 #include "types/numeric.h"
 
 typedef struct CountState {
@@ -320,6 +321,16 @@ static Status add_sum(AggCall *call, void *state, NumericSum from)
     return st;
 }
 
+static Status add_nan(AggCall *call, void *state)
+{
+    NumericSum sum = load_sum(call, state);
+    Numeric nan = numeric_special(NUMERIC_NAN);
+    Status st = numeric_sum_add(call, &sum, &nan);
+
+    memcpy(state, &sum, numeric_state_bytes(call->arg_types[0]));
+    return st;
+}
+
 /* The first row from `row` on that is not NULL; at least `rows` if there is none. */
 static inline uint32_t next_valid(const Vector *v, uint32_t row, uint32_t rows)
 {
@@ -343,15 +354,19 @@ static Status numeric_update(AggCall *call, const Vector *v, uint32_t rows, void
     bool has_scale = state_has_scale(call->arg_types[0]);
     int scale = v->phys == PHYS_NUMERIC ? 0 : type_numeric_scale(v->type);
 
-    if (is_plain_sum(v, one))
+    if (is_plain_sum(v, one) && !scaled_has_nan(v, rows))
         return add_sum(call, one, (NumericSum){rows, NULL, sum_values(v->values, rows), scale});
     const Vector local = *v; /* stores into the states cannot alias it */
     v = &local;
     if (v->phys == PHYS_INT64 && !has_scale && !one) {
         for (uint32_t i = next_valid(v, 0, rows); i < rows; i = next_valid(v, i + 1, rows)) {
             SumState *s = states[i];
-            s->sum += vector_at(v, int64_t, i);
+            int64_t value = vector_at(v, int64_t, i);
             s->count++;
+            if (LIKELY(value != SCALED_NAN_64))
+                s->sum += value;
+            else
+                TRY(add_nan(call, s));
         }
         return OK;
     }
@@ -361,18 +376,19 @@ static Status numeric_update(AggCall *call, const Vector *v, uint32_t rows, void
         SumState *s = state;
         bool aligned = !has_scale || ((NumericSum *)state)->scale == scale;
         s->count++;
-        if (v->phys == PHYS_INT64 && aligned) {
-            s->sum += ((const int64_t *)v->values)[at]; /* 2^62 rows before it overflows */
-        } else if (v->phys == PHYS_NUMERIC) {
+        if (v->phys == PHYS_NUMERIC) {
             const Numeric *value = &((const Numeric *)v->values)[at];
             if (!numeric_sum_add_short(state, value))
                 TRY(numeric_sum_add(call, state, value));
-        } else {
-            int128_t value = v->phys == PHYS_INT64 ? ((const int64_t *)v->values)[at]
-                                                   : ((const int128_t *)v->values)[at];
-            if (!aligned || !numeric_sum_try(&s->sum, value))
-                TRY(add_sum(call, state, (NumericSum){.partial = value, .scale = scale}));
+            continue;
         }
+        int128_t value = scaled_load(v, at);
+        if (UNLIKELY(value == SCALED_NAN))
+            TRY(add_nan(call, state));
+        else if (v->phys == PHYS_INT64 && aligned)
+            s->sum += value; /* 2^62 rows before it overflows */
+        else if (!aligned || !numeric_sum_try(&s->sum, value))
+            TRY(add_sum(call, state, (NumericSum){.partial = value, .scale = scale}));
     }
 done:
     return st;
@@ -414,8 +430,8 @@ Status agg_sum_numeric_finish(AggCall *call, void *const *states, uint32_t count
         const SumState *s = states[i];
         if (s->count == 0) {
             bitmap_clear(vector_make_validity(out, call->scope, count), i);
-        } else if (out->phys == PHYS_INT128) { /* it fits: see func_derive_numeric_sum */
-            vector_flat(out, int128_t)[i] = s->sum;
+        } else if (out->phys == PHYS_INT128) { /* only NaN overflows: see func_derive_numeric_sum */
+            vector_flat(out, int128_t)[i] = load_sum(call, s).overflow ? SCALED_NAN : s->sum;
         } else {
             NumericSum sum = load_sum(call, s);
             TRY(numeric_sum_total(call, &sum, &vector_flat(out, Numeric)[i]));

@@ -7,6 +7,7 @@
 
 #include "func/agg.h"
 #include "func/numeric/sum.h"
+#include "types/decimal/scaled.h"
 
 #include <math.h>
 
@@ -67,13 +68,11 @@ static VarState load_state(const AggCall *call, const void *state)
                       .squares.partial = s->squares};
 }
 
-static Numeric value_at(const Vector *v, uint32_t row, int scale)
+static Numeric value_at(const Vector *v, uint32_t row)
 {
-    switch (v->phys) {
-    case PHYS_INT64: return numeric_from_scaled(vector_at(v, int64_t, row), scale);
-    case PHYS_INT128: return numeric_from_scaled(vector_at(v, int128_t, row), scale);
-    default: return vector_at(v, Numeric, row);
-    }
+    if (v->type.oid == OID_NUMERIC)
+        return numeric_load(v, vector_index(v, row));
+    return numeric_from_int64(vector_at(v, int64_t, row));
 }
 
 /* Values of 32 bits, whose squares need no overflow check; false for others. */
@@ -106,7 +105,7 @@ static Status update(AggCall *call, const Vector *v, uint32_t rows, void *const 
         }
         if (add_small(s, v, i, scale))
             continue;
-        Numeric x = value_at(v, i, scale);
+        Numeric x = value_at(v, i);
         TRY(numeric_sum_add(call, &s->sum, &x));
         TRY(numeric_sum_add_square(call, &s->squares, &x));
         s->sum.count++;

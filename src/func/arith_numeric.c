@@ -7,6 +7,7 @@
 #include "func/derive.h"
 #include "func/kernel.h"
 #include "types/array.h"
+#include "types/decimal/scaled.h"
 #include "types/numeric.h"
 
 #define FUNC(oid, name, result, kernel, ...) Status kernel(KERNEL_PARAMS);
@@ -83,16 +84,12 @@ static int scale_of(const Vector *v)
 
 static int128_t scaled_at(const Vector *v, uint32_t row)
 {
-    uint32_t at = vector_index(v, row);
-    return v->phys == PHYS_INT64 ? ((const int64_t *)v->values)[at]
-                                 : ((const int128_t *)v->values)[at];
+    return scaled_load(v, vector_index(v, row));
 }
 
 static Numeric numeric_at(const Vector *v, uint32_t row)
 {
-    if (v->phys == PHYS_NUMERIC)
-        return ((const Numeric *)v->values)[vector_index(v, row)];
-    return numeric_from_scaled(scaled_at(v, row), scale_of(v));
+    return numeric_load(v, vector_index(v, row));
 }
 
 typedef Status (*NumericOp)(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b,
@@ -122,10 +119,7 @@ static Status numeric_rows(FuncCall *call, const Vector *const *args, uint32_t r
             continue;
         }
         TRY(numeric_to_scaled(call->ctx, &r, out->type, &scaled));
-        if (out->phys == PHYS_INT64)
-            ((int64_t *)out->values)[i] = (int64_t)scaled;
-        else
-            ((int128_t *)out->values)[i] = scaled;
+        scaled_store(out, i, scaled);
     }
 done:
     return st;
@@ -158,48 +152,53 @@ static bool beyond_38_digits(int128_t value)
     return value >= limit || value <= -limit;
 }
 
-/* a +- b on scaled operands: both brought to the result's scale. Results of at most 18 digits
-   cannot overflow 64 bits by their derivation. */
-VECTORIZED static Status scaled_add(FuncCall *call, const Vector *const *args, uint32_t rows,
-                                    Vector *out, int sign)
+/* r = a * a_factor + b * b_factor. False if an operand is NaN. Results of at most 18 digits cannot
+   overflow 64 bits by their derivation; meaningless rows may wrap, so the arithmetic is unsigned.
+ */
+VECTORIZED static bool add_narrow(const Vector *const *args, uint32_t rows, uint64_t a_factor,
+                                  uint64_t b_factor, uint64_t *r)
+{
+    const uint64_t *a = args[0]->values;
+    const uint64_t *b = args[1]->values;
+    uint64_t nans = 0;
+
+#define ADD_ROWS(sum)                 \
+    KERNEL2_LOOPS(uint64_t, uint64_t, \
+                  (nans |= (x == SCALED_NAN_64) | (y == SCALED_NAN_64), r[i] = (sum)))
+    if (b_factor == 1) {
+        ADD_ROWS(x * a_factor + y)
+    } else if (b_factor == UINT64_MAX) {
+        ADD_ROWS(x * a_factor - y)
+    } else {
+        ADD_ROWS(x * a_factor + y * b_factor)
+    }
+#undef ADD_ROWS
+    return nans == 0;
+}
+
+/* a +- b on scaled operands: both brought to the result's scale. */
+static Status scaled_add(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out,
+                         int sign)
 {
     int scale = type_numeric_scale(out->type);
     int128_t a_factor = int128_pow10[scale - scale_of(args[0])];
     int128_t b_factor = int128_pow10[scale - scale_of(args[1])] * sign;
 
-    if (all_int64(args) && out->phys == PHYS_INT64) {
-        const int64_t *a = args[0]->values;
-        const int64_t *b = args[1]->values;
-        int64_t *r = out->values;
-        int64_t fa = (int64_t)a_factor;
-        int64_t fb = (int64_t)b_factor;
-        /* Meaningless rows may wrap: unsigned arithmetic keeps that defined. */
-        if (fb == 1) {
-            KERNEL2_LOOPS(int64_t, int64_t,
-                          r[i] = (int64_t)((uint64_t)x * (uint64_t)fa + (uint64_t)y))
-        } else if (fb == -1) {
-            KERNEL2_LOOPS(int64_t, int64_t,
-                          r[i] = (int64_t)((uint64_t)x * (uint64_t)fa - (uint64_t)y))
-        } else {
-            KERNEL2_LOOPS(int64_t, int64_t,
-                          r[i] = (int64_t)((uint64_t)x * (uint64_t)fa + (uint64_t)y * (uint64_t)fb))
-        }
+    if (all_int64(args) && out->phys == PHYS_INT64 &&
+        add_narrow(args, rows, (uint64_t)a_factor, (uint64_t)b_factor, out->values))
         return OK;
-    }
     for (uint32_t i = 0; i < rows; i++) {
-        int128_t x, y, r;
-        bool bad = __builtin_mul_overflow(scaled_at(args[0], i), a_factor, &x);
-        bad |= __builtin_mul_overflow(scaled_at(args[1], i), b_factor, &y);
+        int128_t a = scaled_at(args[0], i), b = scaled_at(args[1], i), x, y, r;
+        bool bad = a == SCALED_NAN || b == SCALED_NAN;
+        bad |= __builtin_mul_overflow(a, a_factor, &x);
+        bad |= __builtin_mul_overflow(b, b_factor, &y);
         bad |= __builtin_add_overflow(x, y, &r);
         if (UNLIKELY(bad || beyond_38_digits(r))) {
             if (kernel_row_valid(out, i))
                 return numeric_rows(call, args, rows, out, sign > 0 ? numeric_add : numeric_sub);
             r = 0;
         }
-        if (out->phys == PHYS_INT64)
-            ((int64_t *)out->values)[i] = (int64_t)r;
-        else
-            ((int128_t *)out->values)[i] = r;
+        scaled_store(out, i, r);
     }
     return OK;
 }
@@ -218,45 +217,62 @@ Status func_numeric_sub(KERNEL_PARAMS)
     return scaled_add(call, args, rows, out, -1);
 }
 
-/* False if a product takes more than 64 bits. */
-VECTORIZED static bool mul_narrow(const Vector *const *args, uint32_t rows, int64_t *r)
+/* Small positive factors, the usual case, need no checks, so this loop vectorizes. False if there
+   is another one. */
+VECTORIZED static bool mul_small(const Vector *const *args, uint32_t rows, int64_t *r)
 {
     const int64_t *a = args[0]->values;
     const int64_t *b = args[1]->values;
     uint64_t bits = 0;
-    bool wide = false;
 
-    /* Small positive factors, the usual case, need no overflow check, so this loop vectorizes. */
     KERNEL2_LOOPS(
         int64_t, int64_t,
         (bits |= (uint64_t)(x | y), r[i] = (int64_t)((uint64_t)(uint32_t)x * (uint32_t)y)))
-    if (bits <= INT32_MAX)
-        return true;
-    KERNEL2_LOOPS(int64_t, int64_t, wide |= __builtin_mul_overflow(x, y, &r[i]))
+    return bits <= INT32_MAX;
+}
+
+/* False if a product takes more than 64 bits, or would be read as NaN. */
+static bool mul_checked(const Vector *const *args, uint32_t rows, int64_t *r)
+{
+    const int64_t *a = args[0]->values;
+    const int64_t *b = args[1]->values;
+    bool wide = false;
+
+    KERNEL2_LOOPS(int64_t, int64_t,
+                  wide |= __builtin_mul_overflow(x, y, &r[i]) || r[i] == SCALED_NAN_64)
     return !wide;
+}
+
+static Status mul_int64(FuncCall *call, const Vector *const *args, uint32_t rows, Vector *out)
+{
+    const int64_t *a = args[0]->values;
+    const int64_t *b = args[1]->values;
+
+    if ((out->phys == PHYS_INT64 || call->may_narrow) && mul_small(args, rows, out->values)) {
+        out->phys = PHYS_INT64;
+    } else if (scaled_has_nan(args[0], rows) || scaled_has_nan(args[1], rows)) {
+        return numeric_rows(call, args, rows, out, numeric_mul);
+    } else if (out->phys == PHYS_INT64) {
+        int64_t *r = out->values;
+        KERNEL2_LOOPS(int64_t, int64_t, r[i] = (int64_t)((uint64_t)x * (uint64_t)y))
+    } else if (call->may_narrow && mul_checked(args, rows, out->values)) {
+        out->phys = PHYS_INT64;
+    } else {
+        int128_t *r = out->values;
+        KERNEL2_LOOPS(int64_t, int64_t, r[i] = (int128_t)x * y)
+    }
+    return OK;
 }
 
 Status func_numeric_mul(KERNEL_PARAMS)
 {
     if (!try_scaled(call, args, scale_of(args[0]) + scale_of(args[1]), out))
         return numeric_rows(call, args, rows, out, numeric_mul);
-    if (all_int64(args)) {
-        const int64_t *a = args[0]->values;
-        const int64_t *b = args[1]->values;
-        if (out->phys == PHYS_INT64) {
-            int64_t *r = out->values;
-            KERNEL2_LOOPS(int64_t, int64_t, r[i] = (int64_t)((uint64_t)x * (uint64_t)y))
-        } else if (call->may_narrow && mul_narrow(args, rows, out->values)) {
-            out->phys = PHYS_INT64;
-        } else {
-            int128_t *r = out->values;
-            KERNEL2_LOOPS(int64_t, int64_t, r[i] = (int128_t)x * y)
-        }
-        return OK;
-    }
+    if (all_int64(args))
+        return mul_int64(call, args, rows, out);
     for (uint32_t i = 0; i < rows; i++) {
-        int128_t r;
-        if (UNLIKELY(__builtin_mul_overflow(scaled_at(args[0], i), scaled_at(args[1], i), &r) ||
+        int128_t a = scaled_at(args[0], i), b = scaled_at(args[1], i), r;
+        if (UNLIKELY(a == SCALED_NAN || b == SCALED_NAN || __builtin_mul_overflow(a, b, &r) ||
                      beyond_38_digits(r))) {
             if (kernel_row_valid(out, i))
                 return numeric_rows(call, args, rows, out, numeric_mul);
@@ -295,10 +311,7 @@ Status func_numeric_div_trunc(KERNEL_PARAMS)
                 continue;                                                            \
             }                                                                        \
             int128_t x = scaled_at(args[0], i);                                      \
-            if (out->phys == PHYS_INT64)                                             \
-                ((int64_t *)out->values)[i] = (int64_t)(scaled_expr);                \
-            else                                                                     \
-                ((int128_t *)out->values)[i] = (scaled_expr);                        \
+            scaled_store(out, i, x == SCALED_NAN ? x : (scaled_expr));               \
         }                                                                            \
         return OK;                                                                   \
     }

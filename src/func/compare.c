@@ -9,6 +9,7 @@
 #include "types/array.h"
 #include "types/blanks.h"
 #include "types/datetime.h"
+#include "types/decimal/scaled.h"
 #include "types/numeric.h"
 
 #define FUNC(oid, name, result, kernel, ...) Status kernel(KERNEL_PARAMS);
@@ -33,12 +34,6 @@ static int interval_compare(Interval x, Interval y)
     int128_t a = interval_sort_value(x);
     int128_t b = interval_sort_value(y);
     return (a > b) - (a < b);
-}
-
-static int128_t scaled_at(const Vector *v, uint32_t at)
-{
-    return v->phys == PHYS_INT64 ? ((const int64_t *)v->values)[at]
-                                 : ((const int128_t *)v->values)[at];
 }
 
 static bool is_scaled(const Vector *v)
@@ -75,13 +70,13 @@ static int numeric_rows_compare(const Vector *a, uint32_t a_row, const Vector *b
             of_int8##_rows(args, rows, r);                                                       \
         } else if (one_scale && args[0]->phys == PHYS_INT128 && args[0]->form == VECTOR_FLAT &&  \
                    args[1]->form == VECTOR_CONST) {                                              \
-            const int128_t *a = args[0]->values, y = scaled_at(args[1], 0);                      \
+            const int128_t *a = args[0]->values, y = scaled_load(args[1], 0);                    \
             for (uint32_t i = 0; i < rows; i++)                                                  \
                 r[i] = a[i] op y;                                                                \
         } else if (one_scale) {                                                                  \
             for (uint32_t i = 0; i < rows; i++)                                                  \
-                r[i] = scaled_at(args[0], vector_index(args[0], i))                              \
-                    op scaled_at(args[1], vector_index(args[1], i));                             \
+                r[i] = scaled_load(args[0], vector_index(args[0], i))                            \
+                    op scaled_load(args[1], vector_index(args[1], i));                           \
         } else {                                                                                 \
             for (uint32_t i = 0; i < rows; i++)                                                  \
                 if (kernel_row_valid(out, i))                                                    \

@@ -7,7 +7,7 @@
 
 #include "func/func.h"
 #include "types/array.h"
-#include "types/numeric.h"
+#include "types/decimal/scaled.h"
 
 /* A value as an element of an array. */
 static inline Datum element_from_datum(Datum datum)
@@ -18,7 +18,7 @@ static inline Datum element_from_datum(Datum datum)
         return datum;
     int scale = type_numeric_scale(datum.type);
     if (!datum.is_null)
-        datum.numeric = numeric_from_scaled(phys == PHYS_INT64 ? datum.int64 : datum.int128, scale);
+        datum.numeric = numeric_from_scaled(scaled_of_datum(&datum), scale);
     datum.type.typmod = -1;
     return datum;
 }

@@ -4,32 +4,13 @@
 // its own scale); a kernel picks the loop for the form once, and scaled integers of the same scale
 // stay integers.
 #include "types/cast_int.h"
+#include "types/decimal/scaled.h"
 #include "types/float.h"
 #include "types/numeric.h"
 
 static Status out_of_range(Ctx *ctx, const char *type)
 {
     return error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "%s out of range", type);
-}
-
-/* The numeric at `row` of any form. */
-static Numeric load(const Vector *v, uint32_t row)
-{
-    switch (v->phys) {
-    case PHYS_INT64:
-        return numeric_from_scaled(((const int64_t *)v->values)[row], type_numeric_scale(v->type));
-    case PHYS_INT128:
-        return numeric_from_scaled(((const int128_t *)v->values)[row], type_numeric_scale(v->type));
-    default: return ((const Numeric *)v->values)[row];
-    }
-}
-
-static void store_scaled(Vector *out, uint32_t row, int128_t value)
-{
-    if (out->phys == PHYS_INT64)
-        ((int64_t *)out->values)[row] = (int64_t)value;
-    else
-        ((int128_t *)out->values)[row] = value;
 }
 
 /* Into any form of `out`. */
@@ -44,7 +25,7 @@ static Status store(const CastCall *call, Vector *out, uint32_t row, const Numer
     }
     Status st = numeric_to_scaled(call->ctx, value, out->type, &scaled);
     if (st == OK)
-        store_scaled(out, row, scaled);
+        scaled_store(out, row, scaled);
     return st;
 }
 
@@ -67,10 +48,10 @@ static Status ints_to_numeric(const CastCall *call, const Vector *in, uint32_t r
                    (scaled = x * int128_pow10[scale],
                     scaled < int128_pow10[type_numeric_precision(out->type)] &&
                         -scaled < int128_pow10[type_numeric_precision(out->type)])) {
-            store_scaled(out, row, scaled);
+            scaled_store(out, row, scaled);
         } else if (cast_row_valid(in, row)) {
             TRY(scaled_rescale(call->ctx, x, 0, out->type, &scaled));
-            store_scaled(out, row, scaled);
+            scaled_store(out, row, scaled);
         }
     }
 done:
@@ -109,7 +90,7 @@ INT_TO_NUMERIC(cast_int8_numeric, int64_t)
                 TRY(store(call, out, row, &x));                                     \
             } else {                                                                \
                 TRY(convert_scaled(call->ctx, from[row], out->type, &scaled));      \
-                store_scaled(out, row, scaled);                                     \
+                scaled_store(out, row, scaled);                                     \
             }                                                                       \
         }                                                                           \
 done:                                                                               \
@@ -146,7 +127,7 @@ static Status to_integer(const CastCall *call, const Numeric *x, int64_t low, in
         for (uint32_t row = 0; row < rows; row++) {                                 \
             if (!cast_row_valid(in, row))                                           \
                 continue;                                                           \
-            Numeric x = load(in, row);                                              \
+            Numeric x = numeric_load(in, row);                                      \
             TRY(to_integer(call, &x, (low), (high), &value));                       \
             to[row] = (T)value;                                                     \
         }                                                                           \
@@ -172,7 +153,7 @@ Status cast_numeric_float8(const CastCall *call, const Vector *in, uint32_t rows
         if (scale >= 0 && scale <= 22 && x < (int64_t)1 << 53 && x > -((int64_t)1 << 53)) {
             to[row] = (double)x / float_exact_pow10(scale);
         } else {
-            Numeric numeric = load(in, row);
+            Numeric numeric = numeric_load(in, row);
             if (numeric.kind != NUMERIC_LONG)
                 to[row] = numeric_to_double(&numeric);
             else if (float_parse(strview_str(&numeric.text), &to[row]) != FLOAT_OK)
@@ -194,7 +175,7 @@ Status cast_numeric_float4(const CastCall *call, const Vector *in, uint32_t rows
     for (uint32_t row = 0; row < rows; row++) {
         if (!cast_row_valid(in, row))
             continue;
-        Numeric x = load(in, row);
+        Numeric x = numeric_load(in, row);
         strbuf_clear(&text);
         numeric_print(&text, &x);
         if (float32_parse(strbuf_str(&text), &to[row]) != FLOAT_OK)
@@ -221,12 +202,16 @@ static bool rescale_fast(const Vector *in, uint32_t rows, Vector *out)
         int64_t *to = out->values;
         int64_t factor = (int64_t)int128_pow10[up];
         for (uint32_t row = 0; row < rows; row++)
-            to[row] = (int64_t)((uint64_t)from[row] * (uint64_t)factor);
+            to[row] = from[row] == SCALED_NAN_64
+                          ? SCALED_NAN_64
+                          : (int64_t)((uint64_t)from[row] * (uint64_t)factor);
     } else {
         int128_t *to = out->values;
         int128_t factor = int128_pow10[up];
         for (uint32_t row = 0; row < rows; row++)
-            to[row] = (int128_t)((uint128_t)from[row] * (uint128_t)factor);
+            to[row] = from[row] == SCALED_NAN_64
+                          ? SCALED_NAN
+                          : (int128_t)((uint128_t)from[row] * (uint128_t)factor);
     }
     return true;
 }
@@ -240,7 +225,7 @@ Status cast_numeric_numeric(const CastCall *call, const Vector *in, uint32_t row
     for (uint32_t row = 0; row < rows; row++) {
         if (!cast_row_valid(in, row))
             continue;
-        Numeric x = load(in, row);
+        Numeric x = numeric_load(in, row);
         TRY(store(call, out, row, &x));
     }
 done:

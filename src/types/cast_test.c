@@ -29,12 +29,6 @@ static const CastCase cases[] = {
 #undef CAST_CASE
 };
 
-/* Ours: what PostgreSQL allows and we refuse. */
-static const CastCase own_cases[] = {
-    {OID_FLOAT8, -1, "NaN", OID_NUMERIC, ((5 << 16) | 2) + 4,
-     "ERROR 0A000 NaN in a numeric type with a precision is not supported"},
-};
-
 static void append_visible(StrBuf *out, const Datum *datum, const TypeIoContext *io)
 {
     StrBuf text;
@@ -126,8 +120,6 @@ static void test_as_postgresql(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
         check_case(&cases[i], &io);
-    for (size_t i = 0; i < ARRAY_COUNT(own_cases); i++)
-        check_case(&own_cases[i], &io);
 }
 
 /* Pairs and contexts as in PostgreSQL's pg_cast and find_coercion_pathway. */

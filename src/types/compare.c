@@ -9,6 +9,7 @@
 #include "base/vectorize.h"
 #include "types/blanks.h"
 #include "types/datetime.h"
+#include "types/decimal/scaled.h"
 #include "types/numeric.h"
 #include "types/ops.h"
 
@@ -59,18 +60,6 @@ static bool is_nested(Oid oid)
 bool type_orders_bytes(SqlType type)
 {
     return !is_nested(type.oid) && !type_holds_blanks(type);
-}
-
-/* A numeric of any physical form. */
-static inline Numeric numeric_at(const Vector *v, uint32_t at)
-{
-    switch (v->phys) {
-    case PHYS_INT64:
-        return numeric_from_scaled(((const int64_t *)v->values)[at], type_numeric_scale(v->type));
-    case PHYS_INT128:
-        return numeric_from_scaled(((const int128_t *)v->values)[at], type_numeric_scale(v->type));
-    default: return ((const Numeric *)v->values)[at];
-    }
 }
 
 /* True if the two hold numbers with the same scale, so that plain integers compare. */
@@ -160,8 +149,8 @@ int vector_compare(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_
     uint32_t j = vector_index(b, b_row);
 
     if (a->type.oid == OID_NUMERIC && !same_scale(a, b)) {
-        Numeric x = numeric_at(a, i);
-        Numeric y = numeric_at(b, j);
+        Numeric x = numeric_load(a, i);
+        Numeric y = numeric_load(b, j);
         return numeric_compare(&x, &y);
     }
     ASSERT(a->phys == b->phys);
@@ -239,6 +228,7 @@ bool vector_equal(const Vector *a, uint32_t a_row, const Vector *b, uint32_t b_r
 #define HASH_NESTED(x)  type_ops(v->type.oid)->hash(strview_str(&(x)))
 #define HASH_NUMERIC(x) numeric_hash(&(x))
 #define HASH_SCALED(x)  scaled_hash((x), scale)
+#define HASH_NARROW(x)  scaled_hash(scaled_widen(x), scale)
 
 /* Hashes into `out`; a NULL row's value may be garbage but never a string's pointer, since string
    rows are looked at only if they are valid. */
@@ -268,7 +258,7 @@ static void hash_numbers(const Vector *from, uint32_t rows, uint64_t *out)
     int scale = v->phys == PHYS_NUMERIC ? 0 : type_numeric_scale(v->type);
 
     switch (v->phys) {
-    case PHYS_INT64: HASH_LOOP(int64_t, HASH_SCALED); break;
+    case PHYS_INT64: HASH_LOOP(int64_t, HASH_NARROW); break;
     case PHYS_INT128: HASH_LOOP(int128_t, HASH_SCALED); break;
     default: HASH_LOOP(Numeric, HASH_NUMERIC);
     }

@@ -3,6 +3,7 @@
 // Text and binary forms of boolean, the integers, oid and its relatives, floating point, numeric
 // and uuid: fixed-width values. See io_int.h for how io.c finds them.
 #include "types/decimal/digits.h"
+#include "types/decimal/scaled.h"
 #include "types/float.h"
 #include "types/io_int.h"
 #include "types/number_text.h"
@@ -418,10 +419,9 @@ void io_unscale_numeric(Datum *datum)
 {
     if (datum->type.oid != OID_NUMERIC || datum->type.typmod < 0)
         return;
-    int scale = type_numeric_scale(datum->type);
-    int128_t value = type_phys(datum->type) == PHYS_INT64 ? datum->int64 : datum->int128;
     if (type_is_scaled(datum->type))
-        datum->numeric = numeric_from_scaled(value, scale);
+        datum->numeric =
+            numeric_from_scaled(scaled_of_datum(datum), type_numeric_scale(datum->type));
     datum->type.typmod = -1;
 }
 
@@ -432,15 +432,9 @@ static Status numeric_input(IO_ARGS)
 
 static void numeric_output(OUTPUT_ARGS)
 {
-    switch (v->phys) {
-    case PHYS_INT64:
-        scaled_print(out, vector_at(v, int64_t, row), type_numeric_scale(v->type));
-        break;
-    case PHYS_INT128:
-        scaled_print(out, vector_at(v, int128_t, row), type_numeric_scale(v->type));
-        break;
-    default: numeric_print(out, &vector_at(v, Numeric, row));
-    }
+    Numeric value = numeric_load(v, vector_index(v, row));
+
+    numeric_print(out, &value);
 }
 
 #define WIRE_NEGATIVE  0x4000
@@ -530,14 +524,8 @@ static void numeric_send(OUTPUT_ARGS)
     static const uint16_t signs[] = {[NUMERIC_NAN] = WIRE_NAN,
                                      [NUMERIC_POS_INF] = WIRE_POS_INF,
                                      [NUMERIC_NEG_INF] = WIRE_NEG_INF};
-    Numeric x;
+    Numeric x = numeric_load(v, vector_index(v, row));
 
-    if (v->phys == PHYS_NUMERIC)
-        x = vector_at(v, Numeric, row);
-    else if (v->phys == PHYS_INT64)
-        x = numeric_from_scaled(vector_at(v, int64_t, row), type_numeric_scale(v->type));
-    else
-        x = numeric_from_scaled(vector_at(v, int128_t, row), type_numeric_scale(v->type));
     if (!numeric_is_special(&x)) {
         send_finite(out, &x);
         return;

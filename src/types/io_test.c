@@ -34,8 +34,6 @@ static const IoCase datetime_cases[] = {
 
 /* Not PostgreSQL's: what we refuse, what an assignment refuses, and char(n). */
 static const IoCase own_cases[] = {
-    {OID_NUMERIC, ((10 << 16) | 2) + 4, "NaN",
-     "ERROR 0A000 NaN in a numeric type with a precision is not supported"},
     {OID_NUMERIC, -1, "1e131072", "ERROR 22003 value overflows numeric format"},
     {OID_NUMERIC, -1, "1.000000000000000000000000000000000000000000000",
      "1.000000000000000000000000000000000000000000000"},

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "types/decimal/decimal.h"
 #include "types/decimal/digits.h"
+#include "types/decimal/scaled.h"
 #include "types/wide.h"
 
 #define P18                    ((int128_t)1000000000000000000LL)
@@ -98,6 +99,8 @@ static Numeric make(int128_t coefficient, int scale)
 
 Numeric numeric_from_scaled(int128_t coefficient, int scale)
 {
+    if (UNLIKELY(coefficient == SCALED_NAN))
+        return numeric_special(NUMERIC_NAN);
     if (scale < 0)
         return make(coefficient * int128_pow10[-scale], 0);
     return make(coefficient, scale);
@@ -596,10 +599,8 @@ Status numeric_to_scaled(Ctx *ctx, const Numeric *x, SqlType type, int128_t *out
     if (LIKELY(!numeric_is_special(x)))
         return scaled_rescale(ctx, x->coefficient, x->scale, type, out);
     if (x->kind == NUMERIC_NAN) {
-        Status st = error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
-                                "NaN in a numeric type with a precision is not supported");
-        error_hint(ctx, "Declare the column as numeric, without precision and scale.");
-        return st;
+        *out = SCALED_NAN;
+        return OK;
     }
     Status st = error_raise(ctx, E_NUMERIC_OUT_OF_RANGE, "numeric field overflow");
     error_detail(ctx, "A field with precision %d, scale %d cannot hold an infinite value.",
@@ -664,6 +665,11 @@ int numeric_compare(const Numeric *a, const Numeric *b)
     return scaled_compare(a->coefficient, a->scale, b->coefficient, b->scale);
 }
 
+static uint64_t special_hash(NumericKind kind)
+{
+    return hash_u64(0xdead0000ULL + (uint64_t)kind);
+}
+
 uint64_t scaled_hash(int128_t value, int scale)
 {
     if (value == 0)
@@ -675,6 +681,8 @@ uint64_t scaled_hash(int128_t value, int scale)
             scale--;
         }
         value = narrow;
+    } else if (value == SCALED_NAN) {
+        return special_hash(NUMERIC_NAN);
     } else {
         while (value % 10 == 0) {
             value /= 10;
@@ -689,6 +697,6 @@ uint64_t scaled_hash(int128_t value, int scale)
 uint64_t numeric_hash(const Numeric *x)
 {
     if (numeric_is_special(x))
-        return hash_u64(0xdead0000ULL + (uint64_t)x->kind);
+        return special_hash(x->kind);
     return x->kind == NUMERIC_LONG ? digits_hash(x) : scaled_hash(x->coefficient, x->scale);
 }

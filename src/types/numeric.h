@@ -26,7 +26,7 @@ static inline bool numeric_is_special(const Numeric *x)
 }
 
 /* A scaled integer; scale -38 .. 38 (below 0: the value is coefficient * 10^-scale, shown with
-   scale 0). REQUIRES: the value has at most 38 digits. */
+   scale 0). REQUIRES: the value has at most 38 digits, or is SCALED_NAN. */
 Numeric numeric_from_scaled(int128_t coefficient, int scale);
 /* The same for any coefficient. */
 Status numeric_from_int128(Ctx *ctx, Scope *scope, int128_t coefficient, int scale, Numeric *out);
@@ -46,11 +46,11 @@ double numeric_to_double(const Numeric *x);
 /* Rounded half away from zero; false if it is special or does not fit int64. */
 bool numeric_to_int64(const Numeric *x, int64_t *out);
 /* To a numeric(p,s) of the type: rounded half away from zero, "numeric field overflow" with
-   PostgreSQL's detail; NaN and infinities are refused. REQUIRES: type_is_scaled(type). */
+   PostgreSQL's detail; infinities are refused. REQUIRES: type_is_scaled(type). */
 Status numeric_to_scaled(Ctx *ctx, const Numeric *x, SqlType type, int128_t *out);
 /* Scaled to scaled of another numeric(p,s). */
 Status scaled_rescale(Ctx *ctx, int128_t value, int scale, SqlType type, int128_t *out);
-/* Applies the typmod, if any: the same checks, but NaN passes. The result has the type's scale. */
+/* Applies the typmod, if any: the same checks. The result has the type's scale. */
 Status numeric_apply_typmod(Ctx *ctx, Scope *scope, Numeric *x, SqlType type);
 
 Status numeric_add(Ctx *ctx, Scope *scope, const Numeric *a, const Numeric *b, Numeric *out);

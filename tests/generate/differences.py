@@ -256,8 +256,6 @@ INTENDED = {
     "numeric-elements": Intended(
         "A precision would make it a scaled integer, which cannot hold every element.",
         PLAN, "An element of a `numeric` array is reported without the array's precision"),
-    "scaled-numeric-nan": Intended(
-        "numeric(p,s) is stored as an integer.", "values.md", "The first two kinds cannot hold `NaN`"),
     "domains-as-base-types": Intended(
         "Values are held as their base types.", TYPES, "an array of a domain as the array of its base type"),
     "text-search-order": Intended(

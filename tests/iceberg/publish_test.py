@@ -156,6 +156,19 @@ def test_times_that_iceberg_cannot_hold(lake):
 
 
 @case
+def test_decimals_that_iceberg_cannot_hold(lake):
+    lake.rows("CREATE TABLE t (id int, a numeric(5, 2), b numeric(30, 2)) WITH (iceberg = true, iceberg_shares_files)",
+              "INSERT INTO t SELECT g, 1, 2 FROM generate_series(1, 600) g")
+    for column in "ab":
+        lake.rows(f"UPDATE t SET {column} = 'NaN' WHERE id = 1")
+        for then in ("SELECT", "VACUUM (FULL) t"):
+            lake.rows(then)
+            equal(lake.code("SELECT dbaspot_iceberg_publish('t')"), "0A000")
+        lake.rows(f"UPDATE t SET {column} = NULL WHERE id = 1")
+        lake.check("t", read)
+
+
+@case
 def test_old_snapshots_stay_until_they_expire(lake):
     lake.rows(*TABLE, "ALTER TABLE t SET (iceberg_shares_files)")
     table = lake.publish("t")

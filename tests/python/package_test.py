@@ -95,6 +95,16 @@ def test_numbers(_):
         dbaspot.sql("VALUES ('NaN'::numeric), (1234567890123456.78)").arrow()
 
 
+def test_nan_in_a_decimal(_):
+    query = "SELECT x::numeric(8, 2), x::numeric(30, 9) FROM unnest('{1.5,NaN,NULL,0}'::numeric[]) x"
+    equal([[str(value) for value in row] for row in dbaspot.sql(query).fetchall()],
+          [["1.50", "1.500000000"], ["NaN", "NaN"], ["None", "None"], ["0.00", "0E-9"]])
+    with raises(dbaspot.NotSupportedError):
+        dbaspot.sql(query).arrow()
+    with dbaspot.connect(raw_types=True) as connection, raises((dbaspot.Error, OSError, pa.ArrowException)):
+        connection.execute(query).fetch_arrow_table()
+
+
 def test_many_dates_and_decimals(_):
     """Long columns are converted in bulk, and must give the objects that single rows give."""
     columns = ("date '0001-01-01' + i * 36000, timestamp '1969-12-31' + i * interval '49:00:01.25', "

@@ -81,6 +81,15 @@ def test_a_declared_order(program):
         wait_for(lambda: wire.error_of(client.run("ALTER TABLE t SET (order_by = 'day')")) is None, "the new format")
 
 
+def test_a_scaled_nan(program):
+    with upgrading(program) as (node, client):
+        client.rows("CREATE TABLE t (n numeric(8, 2), plain numeric); INSERT INTO t VALUES (1, 'NaN')")
+        expect_error(client, "UPDATE t SET n = plain", "55000")
+        finalize(node)
+        wait_for(lambda: wire.error_of(client.run("UPDATE t SET n = plain")) is None, "the new format")
+        expect_equal(client.rows("SELECT n FROM t"), [["NaN"]])
+
+
 def test_limits(program):
     new_limits = ("SELECT dbaspot.set_resource_limit('analysts', 'cpu_share', '10')",
                   """SECURITY LABEL ON ROLE analysts IS '{"limits": {"memory": "64MB"}}'""",

@@ -33,7 +33,7 @@ VIEWS = {
     "total": "select count(*) g, min(id), max(id), sum(id::int8) filter (where n < 50) from a",
     "triple": "select b.g, tag, sum(n * p), avg(span), max(p) - min(n) d from a, b, c"
               " where a.g = b.id and b.g = c.g group by 1, 2 having count(*) > 2",
-    "mirror": "select l.g, count(*), max(r.p) from b l join b r on l.g = r.id group by 1",
+    "mirror": "select l.g, count(*), max(r.p), avg(l.p), variance(r.p) from b l join b r on l.g = r.id group by 1",
     "varied": "select g, count(distinct n) d, stddev(x), bool_or(n > 90), approx_count_distinct(s), last(n, id), median(n)"
               " from a group by g",
     "padded": "select b.g, count(n), count(distinct a.g) d, max(s) from b left join a on a.g = b.id group by 1",
@@ -87,7 +87,7 @@ def change(rng):
         f"insert into c values ({n % 3}, 't{key % 2}'), ({n % 3}, null)",
         f"update c set g = {n % 3} where tag = 't{key % 2}' and g = {group}",
         f"insert into c_low values ({n % 2}, 't{key % 2}')",
-        f"with gone as (delete from c where g = {group} returning g) update b set p = 1"
+        f"with gone as (delete from c where g = {group} returning g) update b set p = {rng.choice(['1', repr('NaN')])}"
         " where id in (select g from gone)",
     ])
 

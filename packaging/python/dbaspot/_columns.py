@@ -59,6 +59,8 @@ _PARSERS: dict[str, tuple[Any, pa.DataType]] = {
              pa.time64("us")),
 }
 STREAM_NUMERIC = pa.decimal128(38, 20)  # avg() gives up to 20 decimal places
+_DECIMAL_NAN = pa.scalar((2**63 - 1).to_bytes(8, "little") * 2, pa.binary(16))  # SCALED_NAN of the library
+_NO_NAN = "Arrow's decimals have no NaN; use fetchall()"
 _FITS_STREAM = r"^-?\d{1,18}(\.\d{1,20}0*)?$"
 
 
@@ -122,13 +124,23 @@ def _numbers(texts: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Array
         return texts
     if sql_type.decimal:
         if pc.any(pc.equal(texts, "NaN")).as_py():
-            raise _unsupported("Arrow's decimals have no NaN; use fetchall()")
+            raise _unsupported(_NO_NAN)
         return texts.cast(sql_type.decimal)
     if numerics is Numerics.INFERRED:
         return _inferred_numbers(texts)
     if not pc.all(pc.match_substring_regex(texts, _FITS_STREAM), min_count=0).as_py():
         raise _unsupported(f"a numeric does not fit a stream's {STREAM_NUMERIC}; cast it to float8 or numeric(p,s), or use arrow()")
     return pc.replace_substring_regex(texts, r"(\.\d{20})0+$", r"\1").cast(STREAM_NUMERIC)
+
+
+def _decimals(column: pa.Array, numerics: Numerics) -> pa.Array:
+    """Becomes text if it has a NaN."""
+    is_nan = pc.equal(column.view(_DECIMAL_NAN.type), _DECIMAL_NAN)
+    if not pc.any(is_nan).as_py():
+        return column
+    if numerics is not Numerics.TEXT:
+        raise _unsupported(_NO_NAN)
+    return pc.if_else(is_nan, "NaN", pc.if_else(is_nan, None, column).cast(pa.string()))
 
 
 def _from_text(texts: list[str | None], sql_type: SqlType, numerics: Numerics) -> pa.Array:
@@ -175,6 +187,8 @@ def _convert(column: pa.Array, sql_type: SqlType, numerics: Numerics) -> pa.Arra
         return pa.ExtensionArray.from_storage(pa.uuid(), column)
     if sql_type.name == "numeric" and pa.types.is_string(column.type):
         return _numbers(column, sql_type, numerics)
+    if pa.types.is_decimal128(column.type):
+        return _decimals(column, numerics)
     if sql_type.name in _sqltype.VECTORS:
         return pc.split_pattern(pc.utf8_slice_codeunits(column, 1, -1), ",").cast(pa.list_(pa.float32()))
     if column.type == pa.time64("us") and pc.any(pc.equal(column.cast(pa.int64()), DAY_US)).as_py():
@@ -328,9 +342,10 @@ class Converter:
     def rows(self, raw: pa.RecordBatch) -> list[tuple[Any, ...]]:
         columns = []
         for at, sql_type in enumerate(self._types):
-            values = _python_values(_convert(raw.column(at), sql_type, Numerics.TEXT), sql_type)
+            column = _convert(raw.column(at), sql_type, Numerics.TEXT)
+            values = _python_values(column, sql_type)
             if sql_type.name == "numeric" and not sql_type.is_array:
-                if pa.types.is_string(raw.column(at).type):
+                if pa.types.is_string(column.type):
                     values = [None if value is None else decimal.Decimal(value) for value in values]
             elif _has_text_numerics(sql_type):
                 values = [_with_decimals(value, sql_type) for value in values]

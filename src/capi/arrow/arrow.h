@@ -58,10 +58,11 @@ ArrowOwner *arrow_owner_new(Scope *scope);
 /* An array with room for its buffers and children, which the caller fills. */
 void arrow_make_array(ArrowOwner *owner, int64_t rows, uint32_t buffers, uint32_t children,
                       struct ArrowArray *out);
-/* Flat vectors; takes `scope` over, which holds them, also on failure. */
 typedef struct TypeIoContext TypeIoContext;
+/* Flat vectors; takes `scope` over, which holds them, also on failure. A decimal's NaN is an error
+   unless `passes_nan`. */
 Status arrow_export_batch(Ctx *ctx, Scope *scope, const Batch *batch, const TypeIoContext *io,
-                          struct ArrowArray *out);
+                          bool passes_nan, struct ArrowArray *out);
 
 /* arrow_import.c */
 /* The type that a field's values have here; E_FEATURE_NOT_SUPPORTED names the format. */

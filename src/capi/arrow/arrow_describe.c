@@ -4,7 +4,7 @@
 // fixed before the first row, and can express neither a numeric of any scale nor an array of any
 // number of dimensions. So each field names its SQL type in its metadata, and each array column
 // is flattened and has a shape column after the last column: the lengths of its dimensions, or
-// NULL if it has at most one. Any thread.
+// NULL if it has at most one. A decimal's NaN stays SCALED_NAN. Any thread.
 #include "capi/arrow/arrow.h"
 
 #include "types/array.h"

@@ -6,6 +6,7 @@
 
 #include "capi/capi_int.h"
 #include "types/array.h"
+#include "types/decimal/scaled.h"
 
 /* What an array and its children share: a consumer may release the parent and keep a child. */
 struct ArrowOwner {
@@ -59,6 +60,7 @@ typedef struct Export {
     Ctx *ctx;
     ArrowOwner *owner;
     const TypeIoContext *io;
+    bool passes_nan;
 } Export;
 
 static Status new_buffer(Export *e, size_t bytes, void **out)
@@ -119,11 +121,14 @@ static Status export_decimals(Export *e, const Vector *v, uint32_t rows, const v
     void *wide;
 
     *out = v->values;
+    if (!e->passes_nan && scaled_has_nan(v, rows))
+        FAIL(e->ctx, E_FEATURE_NOT_SUPPORTED,
+             "Arrow's decimals have no NaN; cast the column to float8 or text");
     if (v->phys == PHYS_INT128)
         goto done;
     TRY(new_buffer(e, (size_t)rows * sizeof(int128_t), &wide));
     for (uint32_t row = 0; row < rows; row++)
-        ((int128_t *)wide)[row] = vector_flat(v, int64_t)[row];
+        ((int128_t *)wide)[row] = scaled_load(v, row);
     *out = wide;
 done:
     return st;
@@ -252,11 +257,11 @@ done:
 }
 
 Status arrow_export_batch(Ctx *ctx, Scope *scope, const Batch *batch, const TypeIoContext *io,
-                          struct ArrowArray *out)
+                          bool passes_nan, struct ArrowArray *out)
 {
     Status st = OK;
     ArrowOwner *owner = arrow_owner_new(scope);
-    Export e = {ctx, owner, io};
+    Export e = {ctx, owner, io, passes_nan};
 
     arrow_make_array(owner, batch->rows_count, 1, batch->columns_count, out);
     for (uint32_t i = 0; i < batch->columns_count; i++)

@@ -44,7 +44,8 @@ int dbaspot_fetch(dbaspot_stmt *stmt, struct ArrowArray *out)
     ctx_init(&ctx);
     if (stmt->conn->describes_types && arrow_describe_batch(&ctx, rows->scope, &rows->batch) != OK)
         scope_close(rows->scope);
-    else if (arrow_export_batch(&ctx, rows->scope, &rows->batch, &stmt->io, out) == OK)
+    else if (arrow_export_batch(&ctx, rows->scope, &rows->batch, &stmt->io,
+                                stmt->conn->describes_types, out) == OK)
         return DBASPOT_ROW;
     return conn_fail(stmt->conn, &ctx);
 }

@@ -9,8 +9,10 @@
 #include "exec/trigger/trigger.h"
 #include "func/domain.h"
 #include "sql/plan/partition.h"
+#include "storage/format.h"
 #include "storage/overflow/overflow.h"
 #include "types/compare.h"
+#include "types/decimal/scaled.h"
 
 #define FIELD_BYTES_MAX 64
 
@@ -145,6 +147,26 @@ static Status check_not_null(RowWriter *writer, const Batch *rows)
     if (bad_row == UINT32_MAX)
         return OK;
     return raise_null(writer, text_of(writer, table->columns[bad_column].name), rows, bad_row);
+}
+
+/* Nodes of the previous release would read a scaled NaN as a large number. */
+static Status check_nans(RowWriter *writer, const Batch *rows)
+{
+    Ctx *ctx = writer->worker->ctx;
+
+    if (storage_has_current_format(catalog_storage(writer->worker->query->env->catalog)))
+        return OK;
+    for (uint32_t i = 0; i < writer->table->columns_count; i++) {
+        const Vector *v = &rows->columns[i];
+        if (!type_is_scaled(v->type) || !scaled_has_nan(v, rows->rows_count))
+            continue;
+        error_raise(ctx, E_NOT_IN_PREREQUISITE_STATE,
+                    "column \"%s\" cannot store NaN during an upgrade",
+                    text_of(writer, writer->table->columns[i].name));
+        error_hint(ctx, "Finalize the upgrade.");
+        return E_NOT_IN_PREREQUISITE_STATE;
+    }
+    return OK;
 }
 
 static bool is_moved_by_trigger(const RowWriter *writer)
@@ -364,6 +386,7 @@ Status row_writer_check(RowWriter *writer, const Batch *rows, PolicyStage stage)
     if (stage != POLICY_NONE)
         TRY(row_writer_check_policies(writer, stage, rows));
     TRY(check_not_null(writer, rows));
+    TRY(check_nans(writer, rows));
     TRY(run_checks(writer, rows, stage, TABLE_CHECKS | BOUND_CHECKS));
 done:
     return st;

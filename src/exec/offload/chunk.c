@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "base/memory.h"
+#include "types/decimal/scaled.h"
 
 #include <math.h>
 
@@ -19,6 +20,8 @@ bool chunk_number_word(const Vector *v, uint32_t row, int scale, uint64_t *out)
     int128_t number = 0;
     double real = 0;
 
+    if (type_is_scaled(v->type) && scaled_load(v, vector_index(v, row)) == SCALED_NAN)
+        return false;
     switch (v->phys) {
     case PHYS_BOOL: number = vector_at(v, uint8_t, row); break;
     case PHYS_INT16: number = vector_at(v, int16_t, row); break;
@@ -149,7 +152,8 @@ Status chunk_append(Ctx *ctx, ChunkBuilder *builder, const Vector *v, uint32_t r
         builder->own = dictionary_new();
     Dictionary *dictionary = builder->shared ? builder->shared : builder->own;
     char *to = builder->values + builder->rows * width;
-    if (form == FORM_INT && v->form == VECTOR_FLAT && !v->validity && phys_size[v->phys] == width) {
+    if (form == FORM_INT && v->form == VECTOR_FLAT && !v->validity && phys_size[v->phys] == width &&
+        !(type_is_scaled(v->type) && scaled_has_nan(v, rows))) {
         memcpy(to, v->values, rows * width);
         builder->rows += rows;
         return OK;

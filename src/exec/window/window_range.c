@@ -4,6 +4,7 @@
 // belongs. Keys are compared as integers (dates and times as microseconds), doubles or decimals.
 #include "exec/window/window.h"
 #include "types/datetime.h"
+#include "types/decimal/scaled.h"
 #include "types/numeric.h"
 #include "types/scalar/timetz.h"
 
@@ -60,11 +61,7 @@ static double real_at(const Vector *v, uint32_t row)
 
 static Numeric decimal_at(const Vector *v, uint32_t row)
 {
-    if (v->phys == PHYS_NUMERIC)
-        return vector_at(v, Numeric, row);
-    int128_t value =
-        v->phys == PHYS_INT64 ? vector_at(v, int64_t, row) : vector_at(v, int128_t, row);
-    return numeric_from_scaled(value, type_numeric_scale(v->type));
+    return numeric_load(v, vector_index(v, row));
 }
 
 // --- the offset --------------------------------------------------------------------------------

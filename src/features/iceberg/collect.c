@@ -60,7 +60,7 @@ static Status name_by_digest(Ctx *ctx, FileKind kind, Str inputs, FileName *out)
 static bool has_only_admitted_values(const Source *source, const ParquetFile *parquet, uint32_t at)
 {
     const ParquetInfo *info = parquet_info(parquet);
-    Oid type = info->columns[at].type.oid;
+    SqlType type = info->columns[at].type;
 
     for (uint32_t group = 0; draft_checks_type(type) && group < info->groups_count; group++) {
         const ParquetStats *stats = parquet_stats(parquet, group, at);

@@ -10,6 +10,7 @@
 #include "os/clock.h"
 #include "os/random.h"
 #include "types/datetime.h"
+#include "types/decimal/scaled.h"
 
 #define UPLOAD_BYTES ((size_t)4 << 20)
 
@@ -135,16 +136,19 @@ done:
     return st;
 }
 
-bool draft_checks_type(Oid type)
+bool draft_checks_type(SqlType type)
 {
-    return type == OID_DATE || type == OID_TIMESTAMP || type == OID_TIMESTAMPTZ;
+    return type.oid == OID_DATE || type.oid == OID_TIMESTAMP || type.oid == OID_TIMESTAMPTZ ||
+           (type_is_scaled(type) && parquet_portable_type(type).oid == OID_NUMERIC);
 }
 
 /* Iceberg counts from 1970, which leaves no room for the last years of SQL's timestamps. */
 bool draft_admits(const Source *source, const Datum *value)
 {
-    if (value->is_null || !draft_checks_type(value->type.oid))
+    if (value->is_null || !draft_checks_type(value->type))
         return true;
+    if (value->type.oid == OID_NUMERIC)
+        return scaled_of_datum(value) != SCALED_NAN;
     bool is_date = value->type.oid == OID_DATE;
     if (is_date ? value->int32 == DATE_INFINITY || value->int32 == DATE_NEG_INFINITY
                 : value->int64 == TIMESTAMP_INFINITY || value->int64 == TIMESTAMP_NEG_INFINITY)
@@ -152,12 +156,21 @@ bool draft_admits(const Source *source, const Datum *value)
     return is_date || value->int64 < INT64_MAX - EPOCH_2000_US;
 }
 
-static Status check_times(Ctx *ctx, const Source *source, uint32_t field, const Vector *v,
-                          uint32_t rows)
+static Status check_values(Ctx *ctx, const Source *source, uint32_t field, const Vector *v,
+                           uint32_t rows)
 {
-    for (uint32_t row = 0; draft_checks_type(v->type.oid) && row < rows; row++) {
+    Str name = source->schema.fields.data[field].name;
+
+    if (!draft_checks_type(v->type))
+        return OK;
+    if (v->type.oid == OID_NUMERIC)
+        return !scaled_has_nan(v, rows)
+                   ? OK
+                   : error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
+                                 "column \"%.*s\" has NaN, which Iceberg's decimals cannot hold",
+                                 (int)name.len, name.ptr);
+    for (uint32_t row = 0; row < rows; row++) {
         Datum value = datum_from_vector(v, row);
-        Str name = source->schema.fields.data[field].name;
 
         if (!draft_admits(source, &value))
             return error_raise(ctx, E_FEATURE_NOT_SUPPORTED,
@@ -216,7 +229,7 @@ static Status write_batch(Ctx *ctx, Draft *self, const Batch *batch, const uint6
                     bitmap_clear(validity, row);
             }
         }
-        TRY(check_times(ctx, source, i, v, rows));
+        TRY(check_values(ctx, source, i, v, rows));
         if (parquet_portable_type(v->type).oid == OID_INVALID)
             TRY(print_values(ctx, scope, source, rows, v));
     }

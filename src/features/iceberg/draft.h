@@ -46,7 +46,7 @@ Status draft_finish(Ctx *ctx, Draft *self, PublishedFile *out);
 Status draft_temp_file(Ctx *ctx, Scope *scope, const DraftTarget *target, File **out);
 
 /* Whether draft_admits can be false for its values. */
-bool draft_checks_type(Oid type);
+bool draft_checks_type(SqlType type);
 /* False for a date or timestamp that Iceberg's type cannot hold. */
 bool draft_admits(const Source *source, const Datum *value);
 /* The bounds of the published fields in a file, in target->scope. */

@@ -2,7 +2,8 @@
 //
 // Values of a file into values of vectors, and back into what files have: a loop a form. Epochs and
 // units differ (1970 and 2000), decimals are big-endian; infinities are the extreme values, as
-// DuckDB has them. Called page by page; any thread.
+// DuckDB has them, and so is a decimal's NaN in a table's own files. Called page by page; any
+// thread.
 #include "storage/parquet/convert.h"
 
 #include "base/vectorize.h"
@@ -10,6 +11,7 @@
 #include "types/array.h"
 #include "types/datetime.h"
 #include "types/decimal/decimal.h"
+#include "types/decimal/scaled.h"
 #include "types/ops.h"
 
 #include <math.h>
@@ -24,6 +26,13 @@
             ((TO *)out)[i] = ((const FROM *)from)[i]; \
         return true;                                  \
     } while (0)
+
+VECTORIZED static bool read_short_decimals(const int32_t *from, uint32_t count, int64_t *out)
+{
+    for (uint32_t i = 0; i < count; i++)
+        out[i] = from[i] == INT32_MAX ? SCALED_NAN_64 : from[i];
+    return true;
+}
 
 /* These two work in place, as overlapping arrays would keep their loops from being vectorized. */
 VECTORIZED static bool read_dates(const int32_t *from, uint32_t count, int32_t *out)
@@ -259,7 +268,7 @@ static bool read_simple(const Leaf *leaf, const void *from, uint32_t count, void
     case FORM_SAME:
     case FORM_FIXED: memcpy(out, from, (size_t)count * leaf_value_bytes(leaf)); return true;
     case FORM_INT16: WIDEN(int32_t, int16_t);
-    case FORM_INT64: WIDEN(int32_t, int64_t);
+    case FORM_INT64: return read_short_decimals(from, count, out);
     case FORM_UINT32: WIDEN(uint32_t, int64_t);
     case FORM_UINT64: WIDEN(uint64_t, int128_t);
     case FORM_DATE: return read_dates(from, count, out);
@@ -409,6 +418,12 @@ static void write_dates(const int32_t *from, uint32_t count, int32_t *out)
     }
 }
 
+static void write_short_decimals(const int64_t *from, uint32_t count, int32_t *out)
+{
+    for (uint32_t i = 0; i < count; i++)
+        out[i] = (int32_t)MIN(from[i], INT32_MAX);
+}
+
 static void write_decimals(const int128_t *from, uint32_t count, uint32_t width, uint8_t *out)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -435,7 +450,7 @@ bool values_to_file(const Leaf *leaf, const void *from, uint32_t count, bool los
 {
     switch (leaf->form) {
     case FORM_INT16: NARROW(int16_t, int32_t); return true;
-    case FORM_INT64: NARROW(int64_t, int32_t); return true;
+    case FORM_INT64: write_short_decimals(from, count, out); return true;
     case FORM_DATE: write_dates(from, count, out); return true;
     case FORM_TIMESTAMP: return write_timestamps(from, count, lossless, out);
     case FORM_DECIMAL: write_decimals(from, count, leaf->width, out); return true;

@@ -5,6 +5,7 @@
 #include "storage/parquet/entries.h"
 
 #include "storage/parquet/column.h"
+#include "types/decimal/scaled.h"
 
 void entries_init(EntryReader *reader, PageReader *pages)
 {
@@ -87,8 +88,8 @@ Datum entries_take(EntryReader *reader)
     memcpy(datum.bytes, reader->values + (size_t)reader->value++ * phys_size[phys],
            phys_size[phys]);
     if (leaf->type.oid == OID_NUMERIC && phys != PHYS_NUMERIC) {
-        int128_t coefficient = phys == PHYS_INT64 ? (int128_t)datum.int64 : datum.int128;
-        datum.numeric = (Numeric){.coefficient = coefficient, .scale = leaf->scale};
+        int128_t coefficient = phys == PHYS_INT64 ? scaled_widen(datum.int64) : datum.int128;
+        datum.numeric = numeric_from_scaled(coefficient, leaf->scale);
     }
     return datum;
 }

@@ -8,6 +8,7 @@
 #include "base/crc32.h"
 #include "storage/parquet/convert.h"
 #include "types/array.h"
+#include "types/decimal/scaled.h"
 #include "types/vector_gather.h"
 
 #define FLUSH_BYTES      ((size_t)1 << 20)
@@ -498,11 +499,25 @@ static uint32_t rows_within_size(const ParquetWriter *writer)
     return bytes / writer->rows > LARGE_ROW_BYTES ? LARGE_ROWS : UINT32_MAX;
 }
 
+/* Parquet's decimals have no NaN, so other programs would read a large number. */
+static Status refuse_nans(Ctx *ctx, ParquetWriter *writer, const Batch *batch)
+{
+    for (uint32_t column = 0; column < batch->columns_count; column++) {
+        const Vector *v = &batch->columns[column];
+        if (writer->leaves[column].logical == LOGICAL_DECIMAL &&
+            scaled_has_nan(v, batch->rows_count))
+            return refuse_value(ctx, writer, column);
+    }
+    return OK;
+}
+
 Status parquet_writer_write(Ctx *ctx, ParquetWriter *writer, const Batch *batch)
 {
     Status st = OK;
 
     ASSERT(batch->columns_count == writer->options.columns_count);
+    if (!writer->options.lossless)
+        TRY(refuse_nans(ctx, writer, batch));
     for (uint32_t done = 0; done < batch->rows_count;) {
         uint32_t page_left = writer->options.page_rows - writer->rows % writer->options.page_rows;
         uint32_t group_left = writer->options.group_rows - writer->rows;

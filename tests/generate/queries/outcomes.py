@@ -160,8 +160,7 @@ def is_of_evaluation(error):
 
 
 def is_excused(error):
-    return (error.code.startswith(RESOURCES) or (is_of_evaluation(error) and intended("evaluation-order")) or
-            ("NaN" in error.message and intended("scaled-numeric-nan")))
+    return error.code.startswith(RESOURCES) or (is_of_evaluation(error) and intended("evaluation-order"))
 
 
 def without_names(message):

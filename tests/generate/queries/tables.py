@@ -82,7 +82,7 @@ class Schema:
 
         def value(field):
             found = self.pool.pick(field.kind)
-            return "'0'" if field.exact and found in ("NaN", "Infinity", "-Infinity") else quoted(found)
+            return "'0'" if field.exact and found in ("Infinity", "-Infinity") else quoted(found)
 
         if is_large:
             picks = [sql(f"(array[{', '.join(value(field) for _ in range(count))}]::text[])[1 + i % {count}]"

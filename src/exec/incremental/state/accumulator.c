@@ -12,6 +12,7 @@
 #include "types/cast.h"
 #include "types/compare.h"
 #include "types/datetime.h"
+#include "types/decimal/scaled.h"
 
 #include <math.h>
 
@@ -125,14 +126,11 @@ static int64_t integer_at(const Vector *v, uint32_t row)
     }
 }
 
-static Status numeric_at(const AccumulatorSpec *spec, const Vector *v, uint32_t row, Numeric *out)
+static Numeric numeric_at(const Vector *v, uint32_t row)
 {
-    if (v->phys == PHYS_NUMERIC) {
-        *out = vector_at(v, Numeric, row);
-        return OK;
-    }
-    int128_t scaled = v->phys == PHYS_INT128 ? vector_at(v, int128_t, row) : integer_at(v, row);
-    return numeric_from_int128(spec->ctx, spec->scope, scaled, scale_of(v->type), out);
+    if (v->type.oid == OID_NUMERIC)
+        return numeric_load(v, vector_index(v, row));
+    return numeric_from_int64(integer_at(v, row));
 }
 
 static Status add_to_sum(const AccumulatorSpec *spec, Accumulator *state, const Vector *v,
@@ -144,6 +142,8 @@ static Status add_to_sum(const AccumulatorSpec *spec, Accumulator *state, const 
     if (v->phys == PHYS_INTERVAL)
         return (sign > 0 ? interval_add : interval_subtract)(
             spec->ctx, state->interval, vector_at(v, Interval, row), &state->interval);
+    if (!is_wide(spec) && v->type.oid == OID_NUMERIC && integer_at(v, row) == SCALED_NAN_64)
+        return add_extreme(spec, state, datum_from_vector(v, row), datum_from_vector(v, row), sign);
     if (!is_wide(spec)) {
         state->whole += (int128_t)sign * integer_at(v, row);
         return OK;
@@ -152,7 +152,7 @@ static Status add_to_sum(const AccumulatorSpec *spec, Accumulator *state, const 
         state->wide = scope_new(spec->scope, WideSum);
     if (is_float(spec))
         return wide_sum_add_float(spec->ctx, spec->scope, state->wide, float_at(v, row), sign);
-    TRY(numeric_at(spec, v, row, &x));
+    x = numeric_at(v, row);
     if (v->phys == PHYS_NUMERIC) {
         Datum scale = {.type = sql_type(OID_INT4), .int32 = numeric_is_special(&x) ? 0 : x.scale};
         TRY(add_extreme(spec, state, scale, scale, sign));
@@ -177,7 +177,7 @@ static Status add_square(const AccumulatorSpec *spec, Accumulator *state, const 
             return OK;
         return wide_sum_add_product(spec->ctx, spec->scope, state->squares, value, value, sign);
     }
-    TRY(numeric_at(spec, v, row, &x));
+    x = numeric_at(v, row);
     if (numeric_is_special(&x))
         return OK;
     TRY(numeric_mul(spec->ctx, spec->scope, &x, &x, &x));
@@ -262,6 +262,8 @@ static Status numeric_total(const AccumulatorSpec *spec, const Accumulator *stat
     Status st = OK;
     Datum scale = {.type = sql_type(OID_INT4)};
 
+    if (!is_wide(spec) && state->extremes)
+        return numeric_from_double(spec->ctx, scope, NAN, out);
     if (!is_wide(spec))
         return numeric_from_int128(spec->ctx, scope, state->whole, scale_of(spec->input), out);
     if (!isfinite(wide_sum_float(state->wide)))

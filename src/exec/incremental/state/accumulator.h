@@ -41,8 +41,10 @@ typedef struct AccumulatorSpec {
 
 /* All zero at first. */
 typedef struct Accumulator {
-    int64_t count;             /* of values that are not NULL */
-    struct Extremes *extremes; /* min and max; for a sum of numerics, their greatest scale */
+    int64_t count; /* of values that are not NULL */
+    /* For min and max. A sum keeps the scales of plain numerics here, and the NaNs of narrow ones.
+     */
+    struct Extremes *extremes;
     struct WideSum *squares;
     bool is_stale; /* for the caller, while it reads the group again */
     union {

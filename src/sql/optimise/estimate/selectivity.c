@@ -8,6 +8,7 @@
 #include "catalog/row_stamp.h"
 #include "sql/optimise/estimate/common_value.h"
 #include "types/compare.h"
+#include "types/decimal/scaled.h"
 #include "types/numeric.h"
 
 #include <math.h>
@@ -53,6 +54,8 @@ static bool datum_number(const Datum *datum, double *out)
         return true;
     default: return false;
     }
+    if (datum->type.oid == OID_NUMERIC && scaled_of_datum(datum) == SCALED_NAN)
+        return false;
     if (datum->type.oid == OID_NUMERIC)
         *out *= pow(10, -type_numeric_scale(datum->type));
     if (datum->type.oid == OID_DATE)
