@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Debian's pg_partman beside PostgreSQL, and moves of databases that have it and pg_cron, by dbaspot import and by pgcopydb.
+"""Debian's pg_partman beside PostgreSQL, and moves of databases that have it, PostGIS and pg_cron, by dbaspot import and by pgcopydb.
 
     tests/applications/moving_test.py DBASPOT [TEST...]
 """
@@ -29,6 +29,16 @@ CREATE ROLE app LOGIN PASSWORD 'pw'; GRANT ALL ON event, event_id_seq TO app; GR
 GRANT SELECT ON partman.part_config TO app; ALTER TABLE event ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON event USING (who = current_user);
 CREATE TABLE beat (id serial PRIMARY KEY, who name DEFAULT current_user); GRANT ALL ON beat, beat_id_seq TO app
 """
+PLACES = """
+CREATE EXTENSION postgis;
+CREATE TABLE place (id serial PRIMARY KEY, name text UNIQUE, at geography(Point, 4326), area geometry(Polygon, 3857), score numeric(5, 2));
+CREATE INDEX ON place USING gist (at); GRANT ALL ON place, place_id_seq TO app;
+INSERT INTO place (name, at, area, score) SELECT name, ST_Point(n, n / 3.0, 4326), ST_MakeEnvelope(0, 0, n, n, 3857), 'NaN'
+    FROM unnest('{Zug,aachen,Århus,Berlin,évry}'::text[]) WITH ORDINALITY AS p (name, n)
+"""
+MOVE_PLACE = "UPDATE place SET at = ST_Point(random(), random(), 4326) WHERE id = 1"
+PLACE_QUERIES = ("TABLE place", "SELECT array_agg(name ORDER BY name) FROM place",
+                 "SELECT name FROM place WHERE ST_DWithin(at, ST_Point(3, 1, 4326)::geography, 200000)")
 PARTITIONS = "SELECT inhrelid::regclass::text, pg_get_expr(relpartbound, oid) FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE relkind = 'r'"
 MEMBERS = ("SELECT pg_describe_object(classid, objid, 0) FROM pg_depend JOIN pg_extension e ON e.oid = refobjid "
            "WHERE deptype = 'e' AND extname = 'pg_partman'")
@@ -57,6 +67,12 @@ def run(*command, code=0, text=None):
     return result.stdout
 
 
+def schema_of(url):
+    """Without what logical replication needs."""
+    lines = run("pg_dump", "--schema-only", "--no-publications", url).splitlines()
+    return [line for line in lines if not line.startswith("\\")]  # \restrict has a random key
+
+
 def test_partman(server):
     url, restored_url = new_database(server, "parted"), new_database(server, "restored")
     with Postgres() as peer, Client(peer) as theirs, Client(server, database="parted") as ours:
@@ -76,43 +92,47 @@ def test_partman(server):
 
 def test_import_under_writes(server):
     """The source keeps its jobs in the database postgres."""
-    target = new_database(server, "moved")
+    target = new_database(server, "moved", "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'")
     with Postgres("-c wal_level=logical -c shared_preload_libraries=pg_cron") as peer:
         source = peer.url.replace("/postgres?", "/shop?")
         with Client(peer) as home:
-            home.rows("CREATE DATABASE shop")
+            home.rows("CREATE DATABASE shop TEMPLATE template0 LOCALE 'en_US.UTF-8'")
             with Client(peer, database="shop") as old:
-                old.rows(f"{PARTMAN}; {RULES}")
+                old.rows(f"{PARTMAN}; {RULES}; {PLACES}")
             home.rows("""CREATE EXTENSION pg_cron; SELECT cron.schedule('@daily', 'VACUUM'),
                 cron.schedule_in_database('parts', '@hourly', 'CALL partman.run_maintenance_proc()', 'shop'),
                 cron.schedule_in_database('beat', '0 0 30 2 *', 'INSERT INTO beat DEFAULT VALUES', 'shop', 'app')""")
 
+        command = [server.program, "import", source, "--to", target, "--change-collation"]
+
         def move(*options):
-            run(server.program, "import", source, "--to", target, *options)
+            run(*command, *options)
 
         stop = threading.Event()
 
         def write():
             with Client(peer, database="shop", user="app") as writer:
                 while not stop.wait(0.2):
-                    writer.rows("INSERT INTO event DEFAULT VALUES")
+                    writer.rows(f"INSERT INTO event DEFAULT VALUES; {MOVE_PLACE}")
 
+        definitions = schema_of(source)
         thread = threading.Thread(target=write)
         thread.start()
         with Client(peer, database="shop") as old, Client(server, database="moved") as new:
             try:
                 move("--dry-run", "--follow")
-                with subprocess.Popen([server.program, "import", source, "--to", target, "--follow"]) as first:
+                with subprocess.Popen([*command, "--follow"]) as first:
                     wait_for(lambda: new.value("SELECT to_regclass('event')"), "the definitions")
                     first.kill()
                 move("--follow", "--resume")
             finally:
                 stop.set()
                 thread.join()
+            expect(schema_of(source) == definitions, "the source has changed")
             grow = "INSERT INTO event SELECT FROM generate_series(1, 100); SELECT partman.run_maintenance('public.event'); "
             old.rows(grow * 3)
             move("--reverse")
-            expect_same(new, old, PARTITIONS, "TABLE event")
+            expect_same(new, old, PARTITIONS, "TABLE event", *PLACE_QUERIES)
             jobs = new.rows("SELECT jobid, jobname, database, username FROM cron.job ORDER BY 1")
             expect(jobs == [["2", "parts", "moved", "postgres"], ["3", "beat", "moved", "app"]], jobs)
             new.rows("SELECT cron.alter_job(3, '1 second')")
@@ -120,9 +140,9 @@ def test_import_under_writes(server):
             new.rows("UPDATE cron.job SET active = false")
             wait_for(lambda: not new.rows("TABLE cron.job_state") and not new.rows("SELECT FROM cron.job_run_details WHERE status = 'running'"),
                      "the end of the jobs")
-            new.rows(grow * 3)
+            new.rows(grow * 3 + MOVE_PLACE)
             move("--switch-back")
-            expect_same(new, old, PARTITIONS, "TABLE event", "TABLE beat")
+            expect_same(new, old, PARTITIONS, "TABLE event", "TABLE beat", *PLACE_QUERIES)
 
 
 def test_jobs_in_the_imported_database(server):
