@@ -22,11 +22,15 @@ typedef struct Unmoved {
     MoveRest rest;
 } Unmoved;
 
+/* How often a caller that waits for the mover looks for a cancel. */
+#define MOVER_CANCEL_POLL_NS INT64_C(50000000)
+
 /* A call of storage_settle that waits. */
 typedef struct SettleRequest {
     struct SettleRequest *next;
     RelationId relation;
     bool erases, done;
+    bool is_abandoned; /* its caller was cancelled during the move, so the mover frees it */
     Status status;
     char *message;
 } SettleRequest;

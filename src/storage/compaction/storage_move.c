@@ -765,7 +765,27 @@ void storage_move_before_flush(Storage *storage, DeltaGeneration *const *generat
 
 /* --- requests ------------------------------------------------------------------------------- */
 
-static Status settle(Ctx *ctx, Storage *storage, SettleRequest request)
+static void request_free(SettleRequest *request)
+{
+    mem_free(request->message);
+    mem_free(request);
+}
+
+/* A move that has begun goes on, like any other of the mover's. */
+static void abandon_locked(Storage *storage, SettleRequest *request)
+{
+    SettleRequest **at = &storage->mover.requests;
+
+    while (*at && *at != request)
+        at = &(*at)->next;
+    request->is_abandoned = true;
+    if (*at == NULL)
+        return;
+    *at = request->next;
+    request_free(request);
+}
+
+static Status settle(Ctx *ctx, Storage *storage, RelationId relation, bool erases)
 {
     Status st = OK;
 
@@ -773,29 +793,36 @@ static Status settle(Ctx *ctx, Storage *storage, SettleRequest request)
         return OK;
     /* The horizon follows the local WAL, which lags where commits are durable elsewhere. */
     TRY(wal_wait_durable(ctx, storage->wal, storage_durable_ts(storage)));
+    SettleRequest *request = mem_alloc(sizeof *request);
+
     mutex_lock(&storage->structure_mutex);
-    request.next = storage->mover.requests;
-    storage->mover.requests = &request;
+    *request =
+        (SettleRequest){.next = storage->mover.requests, .relation = relation, .erases = erases};
+    storage->mover.requests = request;
     storage->nudged = true;
     condition_broadcast(&storage->changed);
-    while (!request.done)
-        condition_wait(&storage->changed, &storage->structure_mutex);
+    while (!request->done && (st = ctx_check_cancel(ctx)) == OK)
+        condition_wait_until(&storage->changed, &storage->structure_mutex,
+                             clock_mono_ns() + MOVER_CANCEL_POLL_NS);
+    if (st != OK)
+        abandon_locked(storage, request);
     mutex_unlock(&storage->structure_mutex);
-    if (request.status != OK)
-        FAIL(ctx, request.status, "%s", request.message);
+    TRY(st);
+    if (request->status != OK)
+        st = error_raise(ctx, request->status, "%s", request->message);
+    request_free(request);
 done:
-    mem_free(request.message);
     return st;
 }
 
 Status storage_settle(Ctx *ctx, Storage *storage, RelationId relation)
 {
-    return settle(ctx, storage, (SettleRequest){.relation = relation});
+    return settle(ctx, storage, relation, false);
 }
 
 Status storage_settle_erasing(Ctx *ctx, Storage *storage, RelationId relation)
 {
-    return settle(ctx, storage, (SettleRequest){.relation = relation, .erases = true});
+    return settle(ctx, storage, relation, true);
 }
 
 static bool answer_request(Storage *storage)
@@ -818,6 +845,8 @@ static bool answer_request(Storage *storage)
     request->status = st;
     request->message = st == OK ? NULL : mem_strdup(ctx.error.message);
     request->done = true;
+    if (request->is_abandoned)
+        request_free(request);
     condition_broadcast(&storage->changed);
     mutex_unlock(&storage->structure_mutex);
     ctx_free(&ctx);

@@ -18,7 +18,6 @@
 #define VACUUM_SHARE       32u
 /* A meter doubles the distance between its samples after so many. */
 #define SAMPLES_PER_STRIDE 256u
-#define CANCEL_POLL_NS     INT64_C(50000000)
 
 void storage_reclaimer_init(Storage *storage)
 {
@@ -222,7 +221,7 @@ Status storage_vacuum(Ctx *ctx, Storage *storage)
     condition_broadcast(&storage->changed);
     while (st == OK && atomic_load(&self->answered) < request && !storage->stopping) {
         condition_wait_until(&storage->changed, &storage->structure_mutex,
-                             clock_mono_ns() + CANCEL_POLL_NS);
+                             clock_mono_ns() + MOVER_CANCEL_POLL_NS);
         st = ctx_check_cancel(ctx);
     }
     mutex_unlock(&storage->structure_mutex);

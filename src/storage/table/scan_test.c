@@ -451,6 +451,22 @@ static void scans_beside_each_other_see_whole_commits(void **state)
     storage_close(storage);
 }
 
+static void a_cancelled_caller_does_not_wait_for_a_move(void **state UNUSED)
+{
+    Storage *storage = open_filled(MANY / 4);
+    _Atomic bool is_cancelled = true;
+    Ctx caller;
+
+    ctx_init(&caller);
+    caller.cancel = &is_cancelled;
+    write_block(storage, 0, 1);
+    assert_int_equal(storage_settle(&caller, storage, RELATION), E_QUERY_CANCELED);
+    ctx_free(&caller);
+    check(storage_settle(&ctx, storage, RELATION));
+    scan_all(storage);
+    storage_close(storage);
+}
+
 static int set_up(void **state)
 {
     char made[] = "/tmp/dbaspot-scan-XXXXXX";
@@ -476,6 +492,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(looks_at_few_rows_count_no_news, set_up, tear_down),
         cmocka_unit_test_setup_teardown(scans_beside_each_other_see_whole_commits, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_cancelled_caller_does_not_wait_for_a_move, set_up,
                                         tear_down),
     };
 
