@@ -98,6 +98,16 @@ def test_a_slot_misses_nothing_and_lasts(program):
         expect_equal("".join(json.loads(line)["action"] for line in lines.splitlines()), "BICBIC")
 
 
+def test_policies_stop_only_the_tables_that_are_read(program):
+    with wire.Server(program) as server, wire.Client(server) as client:
+        client.rows("CREATE TABLE t (a int); CREATE TABLE secret (a int); ALTER TABLE secret ENABLE ROW LEVEL SECURITY;"
+                    "CREATE ROLE feed REPLICATION")
+        client.rows(CREATE("s"))
+        client.rows("INSERT INTO secret VALUES (1); INSERT INTO t VALUES (2); SET ROLE feed")
+        expect_error(client, "SELECT pg_logical_slot_peek_changes('s', NULL, NULL)", "42501")
+        expect_equal([one["table"] for one in changes(client, {"format-version": "2", "filter-tables": "*.secret"})], ["t"])
+
+
 def test_the_publication_lasts_as_long_as_the_slots(program):
     exists = "SELECT 1 FROM pg_logical_slot_peek_binary_changes('p', NULL, NULL, 'proto_version', '1', 'publication_names', 'dbaspot_wal2json')"
     with wire.Server(program) as server, wire.Client(server) as client:

@@ -38,6 +38,8 @@ struct Output {
     uint64_t avoided_lsn;
     const Catalog *catalog; /* of the present step */
     Oid role;
+    TableFilter selects; /* may be NULL */
+    const void *selects_arg;
 };
 
 static void clear_cache(Output *self)
@@ -92,6 +94,12 @@ void pgoutput_set_reader(Output *self, const Catalog *catalog, Oid role)
     self->role = role;
 }
 
+void pgoutput_filter(Output *self, TableFilter selects, const void *arg)
+{
+    self->selects = selects;
+    self->selects_arg = arg;
+}
+
 void pgoutput_avoid(Output *self, uint64_t lsn)
 {
     self->avoided_lsn = lsn;
@@ -125,6 +133,9 @@ static Status add_target(Ctx *ctx, Output *self, Str shape, Target **out)
             (!target->as || membership->depth > target->as->depth))
             target->as = membership;
     }
+    if (target->as && self->selects &&
+        !self->selects(self->selects_arg, target->as->schema, target->as->name))
+        target->as = NULL;
     for (uint32_t i = 0; target->as && i < target->shape.memberships.count; i++) {
         const ShapeMembership *membership = &target->shape.memberships.data[i];
         uint8_t kinds = strmap_get(self->publications, membership->publication) &&

@@ -15,6 +15,9 @@ typedef struct Output Output;
    `catalog` NULL: the publications need not exist. */
 Status pgoutput_open(Ctx *ctx, Scope *scope, const Catalog *catalog,
                      const AstSenderCommand *options, StrBuf *messages, Output **out);
+/* Leaves out the tables for which `selects` is false. */
+typedef bool (*TableFilter)(const void *arg, Str schema, Str name);
+void pgoutput_filter(Output *self, TableFilter selects, const void *arg);
 /* No change gets this position; those up to it move down by one. */
 void pgoutput_avoid(Output *self, uint64_t lsn);
 /* `rows_after`: at least as many as follow the entry in its transaction. */

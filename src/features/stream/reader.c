@@ -38,10 +38,13 @@ static Status open_output(Ctx *ctx, Scope *scope, SlotReader *self, const AstSen
     if (!self->slot.publication)
         return pgoutput_open(ctx, scope, session_catalog(self->session), start, &self->messages,
                              &self->output);
-    Status st = wal2json_open(ctx, scope, start, &self->json);
+    Status st = OK;
 
-    return st == OK ? pgoutput_open(ctx, scope, NULL, &all_tables, &self->messages, &self->output)
-                    : st;
+    TRY(wal2json_open(ctx, scope, start, &self->json));
+    TRY(pgoutput_open(ctx, scope, NULL, &all_tables, &self->messages, &self->output));
+    pgoutput_filter(self->output, wal2json_selects, self->json);
+done:
+    return st;
 }
 
 Status slot_reader_open(Ctx *ctx, Scope *scope, Session *session, const AstSenderCommand *start,

@@ -29,7 +29,7 @@ typedef struct Field {
 typedef struct Described {
     Scope *scope;
     Str schema, name;
-    bool is_selected, has_identity, has_primary_key;
+    bool has_identity, has_primary_key;
     uint32_t count;
     Field *fields;
 } Described;
@@ -68,6 +68,11 @@ Status wal2json_open(Ctx *ctx, Scope *scope, const AstSenderCommand *options, Wa
 }
 
 // --- tables -------------------------------------------------------------------------------------
+
+bool wal2json_selects(const void *self, Str schema, Str name)
+{
+    return json_options_select(&((const Wal2json *)self)->options, schema, name);
+}
 
 static const char *name_of_type(const Wal2json *self, Scope *scope, SqlType type)
 {
@@ -122,7 +127,6 @@ static void describe(Wal2json *self, ByteReader *in)
     table->scope = scope;
     table->schema = str_copy(scope, network_take_text(in));
     table->name = str_copy(scope, network_take_text(in));
-    table->is_selected = json_options_select(&self->options, table->schema, table->name);
     table->has_identity = bytes_take_u8(in) == 'f';
     table->count = (uint32_t)network_take_uint(in, 2);
     table->fields = scope_new_array(scope, Field, table->count + 1);
@@ -356,8 +360,7 @@ static void put_row(Wal2json *self, char action, ByteReader *in)
     ByteReader old = *in;
 
     ASSERT(table);
-    if (!table->is_selected || !(self->options.kinds & kind) ||
-        (action != 'I' && !table->has_identity))
+    if (!(self->options.kinds & kind) || (action != 'I' && !table->has_identity))
         return;
     begin_change(self, action, table);
     take_tuple(in, "KO", table);
@@ -379,8 +382,6 @@ static void put_truncate(Wal2json *self, ByteReader *in)
         const Described *table = u64map_get(self->tables, network_take_uint(in, 4));
 
         ASSERT(table);
-        if (!table->is_selected)
-            continue;
         begin_change(self, 'T', table);
         end_change(self);
     }

@@ -12,6 +12,8 @@ typedef struct Wal2json Wal2json;
 
 /* Checks the plugin's options. */
 Status wal2json_open(Ctx *ctx, Scope *scope, const AstSenderCommand *options, Wal2json **out);
+/* The TableFilter of a Wal2json, which pgoutput must apply. */
+bool wal2json_selects(const void *self, Str schema, Str name);
 /* Replaces the messages (message.h). A transaction may span calls. `catalog` has the names of
    users' types, and the constraints. */
 Status wal2json_translate(Ctx *ctx, Wal2json *self, const Catalog *catalog, StrBuf *messages);
