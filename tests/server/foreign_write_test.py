@@ -121,16 +121,21 @@ def test_dblink_as_in_postgres(program):
         expect("unasked" not in server.text(), "the log has a password")
 
 
-def test_dblink_is_closed_to_tenants(program):
+def test_other_servers_are_closed_to_tenants(program):
     with Server(program) as server, Client(server) as admin:
         admin.rows("SELECT dbaspot.create_tenant('acme')")
         admin.rows("ALTER ROLE acme LOGIN")
         admin.rows("CREATE DATABASE acme_db OWNER acme")
         with Client(server, database="acme_db") as inside:
-            inside.rows("CREATE EXTENSION dblink")
+            inside.rows(f"""CREATE EXTENSION dblink; CREATE EXTENSION postgres_fdw;
+                CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{server.port}');
+                CREATE USER MAPPING FOR PUBLIC SERVER s OPTIONS (password 'x'); GRANT USAGE ON FOREIGN SERVER s TO acme""")
         with Client(server, user="acme", database="acme_db") as tenant:
-            said = tenant.run(f"SELECT dblink_connect('host=127.0.0.1 port={server.port} password=x')")
-            expect(any(m.kind == "E" and "tenants" in m.fields()["M"] for m in said), str(said))
+            tenant.rows("CREATE FOREIGN TABLE f (a int) SERVER s")
+            for text in (f"SELECT dblink_connect('host=127.0.0.1 port={server.port} password=x')", "TABLE f", "INSERT INTO f VALUES (1)",
+                         "IMPORT FOREIGN SCHEMA public FROM SERVER s INTO public"):
+                said = tenant.run(text)
+                expect(any(m.kind == "E" and "tenants" in m.fields()["M"] for m in said), str(said))
 
 
 if __name__ == "__main__":
