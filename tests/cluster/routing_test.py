@@ -260,6 +260,18 @@ def check_sessions(idle, block, bound):
     same((call(block, "p", b"!"), block.value("SELECT count(*) FROM t WHERE a = -1")), ("!", "0"))
 
 
+def test_alter_system_changes_only_the_clients_node(program):
+    with Cluster(program, 2, STEADY) as cluster:
+        leader = cluster.leader()
+        follower, = (node for node in cluster.nodes if node is not leader)
+        with follower.connect() as client:
+            client.rows("ALTER SYSTEM SET lock_timeout = '55s'")
+            client.rows("LISTEN a")  # the session now stays on the leader
+            expect(wire.error_of(client.run("ALTER SYSTEM SET lock_timeout = '56s'")) == "55000", "it was accepted")
+        expect("55" in (follower.data / "dbaspot.auto.conf").read_text(), "the follower lacks the setting")
+        expect(not (leader.data / "dbaspot.auto.conf").exists(), "the leader has the setting")
+
+
 def test_sessions_survive_leader_changes(program):
     with Cluster(program, flags=STEADY) as cluster:
         leader, second, third = cluster.roles()

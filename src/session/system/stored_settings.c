@@ -165,6 +165,14 @@ Status session_alter_system(Session *session, const AstAlterSystem *ast)
         TRY(checked_value(session, ast->set, id, &value));
     if (session->node->control.reload == NULL)
         FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "ALTER SYSTEM needs a server");
+    if (session->routing.context.is_relayed) {
+        error_raise(
+            ctx, E_NOT_IN_PREREQUISITE_STATE,
+            "ALTER SYSTEM would change node %u, not the node that this session is connected to",
+            session->routing.context.node);
+        error_hint(ctx, "Run it in a new session.");
+        return E_NOT_IN_PREREQUISITE_STATE;
+    }
     mutex_lock(&file_mutex);
     st = store_locked(ctx, scope, path_of(scope, session->settings), id, value);
     mutex_unlock(&file_mutex);
