@@ -30,14 +30,14 @@ GRANT SELECT ON partman.part_config TO app; ALTER TABLE event ENABLE ROW LEVEL S
 CREATE TABLE beat (id serial PRIMARY KEY, who name DEFAULT current_user); GRANT ALL ON beat, beat_id_seq TO app
 """
 PLACES = """
-CREATE EXTENSION postgis;
+CREATE EXTENSION postgis; INSERT INTO spatial_ref_sys VALUES (990001, 'local', 1, '', '+proj=longlat +datum=WGS84');
 CREATE TABLE place (id serial PRIMARY KEY, name text UNIQUE, at geography(Point, 4326), area geometry(Polygon, 3857), score numeric(5, 2));
 CREATE INDEX ON place USING gist (at); GRANT ALL ON place, place_id_seq TO app;
 INSERT INTO place (name, at, area, score) SELECT name, ST_Point(n, n / 3.0, 4326), ST_MakeEnvelope(0, 0, n, n, 3857), 'NaN'
     FROM unnest('{Zug,aachen,Århus,Berlin,évry}'::text[]) WITH ORDINALITY AS p (name, n)
 """
 MOVE_PLACE = "UPDATE place SET at = ST_Point(random(), random(), 4326) WHERE id = 1"
-PLACE_QUERIES = ("TABLE place", "SELECT array_agg(name ORDER BY name) FROM place",
+PLACE_QUERIES = ("TABLE place", "SELECT * FROM spatial_ref_sys WHERE srid = 990001", "SELECT array_agg(name ORDER BY name) FROM place",
                  "SELECT name FROM place WHERE ST_DWithin(at, ST_Point(3, 1, 4326)::geography, 200000)")
 PARTITIONS = "SELECT inhrelid::regclass::text, pg_get_expr(relpartbound, oid) FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE relkind = 'r'"
 MEMBERS = ("SELECT pg_describe_object(classid, objid, 0) FROM pg_depend JOIN pg_extension e ON e.oid = refobjid "
@@ -153,6 +153,10 @@ def test_jobs_in_the_imported_database(server):
             SET ROLE planner; SELECT cron.schedule('it''s', '0 0 30 2 *', $$SELECT 'a\\b'$$); RESET ROLE""")
         run(server.program, "import", peer.url, "--to", target)
         run("psql", "-Xq", "-v", "ON_ERROR_STOP=1", restored, text=run("pg_dump", peer.url))
+        old.rows("CREATE TABLE chosen (a int)")
+        run(server.program, "import", peer.url, "--to", new_database(server, "filtered"), "--table", "chosen")
+        with Client(server, database="filtered") as new:
+            expect(new.rows("TABLE cron.job") == [], "--table has copied the jobs")
         for name in "scheduled", "replayed":
             with Client(server, database=name) as new:
                 expect_same(new, old, "SELECT jobid, schedule, command, username, active, jobname FROM cron.job",

@@ -157,6 +157,8 @@ const char *import_copy_out_sql(const Import *self, const ImportTable *table, ui
 const char *import_copy_in_sql(const Import *self, const ImportTable *table);
 /* Appends the source's rows to the target's, in its open transaction. */
 Status import_pipe_rows(const Import *self, const ImportTable *table);
+/* The same for an extension's table, whose present rows are deleted. Here it may be a view. */
+Status import_replace_member_rows(const Import *self, const ImportTable *table);
 /* Makes the target's rows equal to the source's in one transaction, unless they are equal.
    `is_referenced`: foreign keys may point to the table. */
 Status import_sync_rows(const Import *self, const ImportTable *table, bool is_referenced,

@@ -52,7 +52,8 @@ Status import_plan_jobs(Import *self)
     PgClient *home = NULL;
 
     self->job_owners = "{}";
-    if (!import_matches(&self->filters.excluded_extensions, "pg_cron"))
+    if (self->filters.tables.count == 0 && /* a job could need any table */
+        !import_matches(&self->filters.excluded_extensions, "pg_cron"))
         TRY(open_home(self, scope, &home));
     if (home == NULL)
         goto done;

@@ -158,9 +158,8 @@ static Status load(const Import *self, const ImportTable *table, RowComparison *
         TRY(import_compare_rows(self, table, false, rows));
         if (rows->is_equal)
             return OK;
-        TRY(RUN(self, target, "DELETE FROM ONLY %s %s", table->name, table->condition));
     }
-    TRY(import_pipe_rows(self, table));
+    TRY((table->is_member ? import_replace_member_rows : import_pipe_rows)(self, table));
     TRY(import_compare_rows(self, table, true, rows));
 done:
     return st;

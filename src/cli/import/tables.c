@@ -170,6 +170,28 @@ Status import_pipe_rows(const Import *self, const ImportTable *table)
     return st == OK ? ended : st;
 }
 
+/* A view keeps its rows through a trigger, which import_begin_quietly has turned off. */
+static Status set_role_for_view(const Import *self, const ImportTable *table, const char *role)
+{
+    return RUN(
+        self, target,
+        "SELECT set_config('session_replication_role', '%s', true) FROM pg_roles, pg_class c "
+        "WHERE rolname = current_user AND rolsuper AND c.oid = to_regclass(%s) AND relkind = 'v'",
+        role, import_literal(self, table->name));
+}
+
+Status import_replace_member_rows(const Import *self, const ImportTable *table)
+{
+    Status st = OK;
+
+    TRY(set_role_for_view(self, table, "origin"));
+    TRY(RUN(self, target, "DELETE FROM ONLY %s %s", table->name, table->condition));
+    TRY(import_pipe_rows(self, table));
+    TRY(set_role_for_view(self, table, "replica"));
+done:
+    return st;
+}
+
 Status import_sync_rows(const Import *self, const ImportTable *table, bool is_referenced,
                         bool *has_copied)
 {
@@ -186,11 +208,10 @@ Status import_sync_rows(const Import *self, const ImportTable *table, bool is_re
     if (rows.is_equal)
         return OK;
     TRY(import_begin_quietly(self));
-    if (has_rows && (is_referenced || table->is_member))
-        TRY(RUN(self, target, "DELETE FROM ONLY %s %s", table->name, table->condition));
-    else if (has_rows)
-        TRY(RUN(self, target, "TRUNCATE ONLY %s", table->name));
-    TRY(import_pipe_rows(self, table));
+    if (has_rows && !table->is_member)
+        TRY(RUN(self, target, "%s ONLY %s", is_referenced ? "DELETE FROM" : "TRUNCATE",
+                table->name));
+    TRY((table->is_member ? import_replace_member_rows : import_pipe_rows)(self, table));
     TRY(RUN(self, target, "COMMIT"));
 done:
     return st;
