@@ -130,12 +130,14 @@ paths:
                 read_only: {type: boolean}
                 format: &format {type: string, enum: [json, jsonl, csv, spreadsheet]}
                 shape: &shape {type: string, enum: [arrays, objects]}
+                values: &values {type: string, enum: [json, text], description: "With text, each value is null or a string in PostgreSQL's text form."}
                 max_rows: &max_rows {type: integer, minimum: 0, description: Further rows are only counted.}
       responses: &result {"200": {$ref: "#/components/responses/Result"}, default: *error}
   /v1/batch:
     post:
       operationId: batch
       summary: Run several statements as one transaction
+      description: If a statement after the first fails, the error's body also has the results before it.
       requestBody:
         required: true
         content:
@@ -151,6 +153,7 @@ paths:
                 consistency: *consistency
                 read_only: {type: boolean}
                 shape: *shape
+                values: *values
                 max_rows: *max_rows
       responses:
         "200":
@@ -198,7 +201,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {<<: *statement, properties: {<<: *statement_members, format: *format, shape: *shape, max_rows: *max_rows}}
+            schema: {<<: *statement, properties: {<<: *statement_members, format: *format, shape: *shape, values: *values, max_rows: *max_rows}}
       responses: *result
   /v1/transactions/{id}/commit:
     parameters: *id

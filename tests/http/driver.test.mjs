@@ -120,6 +120,11 @@ withClient("values survive a round trip", async (db) => {
 
 withClient("errors and tokens", async (db) => {
     await assert.rejects(db.batch([sql`SELECT 1`, sql`SELECT 1 / 0`]), { sqlstate: "22012", statement: 1 });
+    const failure = await db.batch("SELECT 1::int8, true; SELECT 1 / 0", { values: "text" }).catch((error) => error);
+    assert.deepEqual(
+        failure.results.map(({ values }) => values),
+        [[["1", "t"]]],
+    );
     await assert.rejects(new Client({ url: urls, user: "clerk", password: "" }).login(), { sqlstate: "28P01" });
     await assert.rejects(db.live(sql`TABLE nothing`, assert.fail), { sqlstate: "42P01" });
     const borrower = new Client({ url: urls, token: await db.login() });

@@ -27,6 +27,15 @@ def test_values(server):
     equal([api.rows(""), api.rows("SELECT")], [[], [[]]])
 
 
+def test_text_values(server):
+    api = Api(server)
+    query = """SELECT '{"n": 9007199254740993}'::jsonb, E'[\\n1]'::json, 'null'::json, ARRAY[1, NULL], true, 1.5::float8, '', NULL"""
+    wanted = [['{"n": 9007199254740993}', "[\n1]", "null", "{1,NULL}", "t", "1.5", "", None]]
+    equal(api.rows(query, values="text"), wanted)
+    equal(api.ok("POST /v1/batch", {"script": query, "values": "text"})["results"][0]["rows"], wanted)
+    api.sql_fails(400, "22023", values="binary")
+
+
 def test_formats(server):
     api = Api(server)
     body = {"sql": """SELECT -1 AS "=n", '=1+1' AS f, 'a,"b' AS q, '' AS e, NULL AS z, E'[\\n1]'::json AS j"""}
@@ -135,6 +144,8 @@ def test_batches(server):
     equal(api.fails(409, "23505", "POST /v1/batch", {"statements": inserts})["statement"], 2)
     results = api.ok("POST /v1/batch", {"statements": [*inserts[:2], {"sql": "TABLE b"}]})["results"]
     equal([r["row_count"] for r in results], [1, 1, 2])
+    status, answer = api.call("POST /v1/batch", {"script": "INSERT INTO b VALUES (3); COMMIT; SELECT 1 / 0 FROM b"})
+    equal((status, answer["error"]["statement"], [r["command"] for r in answer["results"][:2]]), (400, 2, ["INSERT", "COMMIT"]))
     api.fails(400, "54000", "POST /v1/batch", {"statements": inserts * 400})
 
 

@@ -2,7 +2,15 @@
 //
 // The client. It repeats a request only if the request is known to have committed nothing.
 import { type ChangeOptions, type Commit, readChanges } from "./changes.js";
-import { CLIENT_CLOSED, DatabaseError, hasState, isConflict, isNodeFailure } from "./error.js";
+import {
+    BatchError,
+    CLIENT_CLOSED,
+    DatabaseError,
+    type ErrorFields,
+    hasState,
+    isConflict,
+    isNodeFailure,
+} from "./error.js";
 import { type Column, decodeResult, type RawResult, type Result, type Row } from "./result.js";
 import { encodeRow, type Page, type Query, queryOf, type ReadOptions, Table } from "./rows.js";
 import { Socket } from "./socket.js";
@@ -22,6 +30,8 @@ interface SessionOptions {
 export interface QueryOptions extends SessionOptions {
     /** Further rows are only counted. */
     maxRows?: number;
+    /** With "text", each value is null or a string in PostgreSQL's text form, as psql prints it. */
+    values?: "json" | "text";
 }
 
 interface Place extends Pick<SessionOptions, "database" | "consistency"> {
@@ -72,7 +82,8 @@ export class Client {
     ): Promise<Result<T>> {
         const [statement, options = {}] = statementOf(first, second, third);
         const body = statement.toJSON();
-        return decodeResult(await this.#request<RawResult>("/v1/sql", body, body.sql, options));
+        const decode = (raw: RawResult) => decodeResult<T>(raw, options.values === "text");
+        return this.#request("/v1/sql", body, body.sql, options, decode);
     }
 
     /** A table's or view's row routes. */
@@ -94,8 +105,12 @@ export class Client {
         const isScript = typeof statements === "string";
         const text = isScript ? statements : statements.map((statement) => statement.toJSON().sql).join(";");
         const body = isScript ? { script: statements } : { statements };
-        const { results } = await this.#request<{ results: RawResult[] }>("/v1/batch", body, text, options);
-        return results.map(decodeResult<Row>);
+        function decode({ results, error }: { results: RawResult[]; error?: ErrorFields }) {
+            const decoded = results.map((raw) => decodeResult<Row>(raw, options.values === "text"));
+            if (error) throw new BatchError(error, decoded.slice(0, error.statement));
+            return decoded;
+        }
+        return this.#request("/v1/batch", body, text, options, decode);
     }
 
     /** Commits if `work` returns, and rolls back if it throws. `work` may run more than once. */
@@ -195,10 +210,16 @@ export class Client {
         };
     }
 
-    #request<T>(path: string, members: object, text: string, options: QueryOptions): Promise<T> {
-        const body = { ...members, ...this.#session(options), max_rows: options.maxRows };
+    #request<Raw, T>(
+        path: string,
+        members: object,
+        text: string,
+        options: QueryOptions,
+        decode: (raw: Raw) => T,
+    ): Promise<T> {
+        const body = { ...members, ...this.#session(options), max_rows: options.maxRows, values: options.values };
         return this.#transport.attempt(
-            (target) => this.#transport.post<T>(target, path, body, options.signal),
+            async (target) => decode(await this.#transport.post<Raw>(target, path, body, options.signal)),
             (error) =>
                 options.readOnly
                     ? isConflict(error) || isNodeFailure(error)

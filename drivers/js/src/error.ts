@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Errors, and what may be done after them.
+import type { Result } from "./result.js";
 
 export interface ErrorFields {
     sqlstate: string;
     message: string;
+    statement?: number;
 }
 
 export const UNREACHABLE = "08001";
@@ -18,6 +20,8 @@ export class DatabaseError extends Error {
     declare readonly sqlstate: string;
     declare readonly detail?: string;
     declare readonly hint?: string;
+    /** Where in a function it happened, innermost first. */
+    declare readonly context?: string;
     declare readonly constraint?: string;
     /** The character of the SQL text, from 1. */
     declare readonly position?: number;
@@ -27,6 +31,22 @@ export class DatabaseError extends Error {
     constructor(fields: ErrorFields, cause?: unknown) {
         super(fields.message, { cause });
         Object.assign(this, fields);
+    }
+}
+
+/** The failure of a batch after its first statement. */
+export class BatchError extends DatabaseError {
+    // It is private so that a logged error shows no rows.
+    readonly #results: Result[];
+
+    constructor(fields: ErrorFields, results: Result[]) {
+        super(fields);
+        this.#results = results;
+    }
+
+    /** Those of the statements before the failed one. What no COMMIT follows has been rolled back. */
+    get results(): Result[] {
+        return this.#results;
     }
 }
 

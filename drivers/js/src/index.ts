@@ -10,7 +10,7 @@ export {
     type EncryptionMode,
     type Plaintext,
 } from "./encryption.js";
-export { DatabaseError } from "./error.js";
+export { BatchError, DatabaseError } from "./error.js";
 export type { Column, Notice, Result, Row } from "./result.js";
 export type { Conditions, Filter, Page, ReadOptions, RowOptions, Table } from "./rows.js";
 export { sql, Statement } from "./sql.js";

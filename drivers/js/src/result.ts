@@ -58,8 +58,8 @@ function decode(value: unknown, parse?: (text: string) => unknown): unknown {
     return typeof value === "string" ? parse(value) : value;
 }
 
-export function decodeResult<T>({ columns, rows, command, row_count, notices }: RawResult): Result<T> {
-    const byColumn = columns.map(({ type }) => parsers[type.replace("[]", "")]);
+export function decodeResult<T>({ columns, rows, command, row_count, notices }: RawResult, isText = false): Result<T> {
+    const byColumn = columns.map(({ type }) => (isText ? undefined : parsers[type.replace("[]", "")]));
     const values = rows.map((row) => row.map((value, at) => decode(value, byColumn[at])));
     const objects = values.map((row) => Object.fromEntries(columns.map(({ name }, at) => [name, row[at]])));
     return { columns, rows: objects as T[], values, command, rowCount: row_count, ...(notices && { notices }) };

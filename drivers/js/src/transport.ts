@@ -100,7 +100,9 @@ export class Transport {
                 body: text,
                 signal: controller.signal,
             });
-            const answer = (await response.json()) as T & { error?: ErrorFields };
+            const answer = (await response.json()) as T & { error?: ErrorFields; results?: unknown };
+            // The caller raises a batch's error together with the results before it.
+            if (answer.error?.sqlstate && answer.results) return answer;
             if (answer.error?.sqlstate) throw new DatabaseError(answer.error);
             if (!response.ok) throw new Error(`status ${response.status}`);
             return answer;

@@ -37,6 +37,10 @@ static void on_done(Query *query)
         on_progress(query);
         http_stream_end(call->connection,
                         !query->failure || (format != RESULT_CSV && format != RESULT_SPREADSHEET));
+    } else if (query->failure && format == RESULT_BATCH && query->encoder.results_count) {
+        /* The statements before the error may have been committed, so their results are kept. */
+        http_respond(call->connection, http_failure_status(query->failure),
+                     encoder_media_type(&query->encoder), NULL, strbuf_str(query->encoder.out));
     } else if (query->failure) {
         call->refuse(call->connection, query->failure);
     } else {
@@ -85,6 +89,7 @@ Status api_read_body(Ctx *ctx, ApiCall *call, uint32_t required, uint32_t option
     query->access.is_read_only = out->number[FIELD_READ_ONLY];
     query->encoder.rows_max = out->number[FIELD_MAX_ROWS];
     query->encoder.has_objects = out->number[FIELD_SHAPE];
+    query->encoder.keeps_text = out->number[FIELD_VALUES];
     if (out->present & WITH(FORMAT))
         query->encoder.format = (ResultFormat)out->number[FIELD_FORMAT];
 done:
@@ -96,9 +101,8 @@ Status api_read_statement(Ctx *ctx, ApiCall *call, uint32_t optional)
     Fields fields;
 
     api_negotiate_format(call);
-    Status st = api_read_body(ctx, call, WITH(SQL),
-                              optional | WITH(PARAMS) | WITH(FORMAT) | WITH(SHAPE) | WITH(MAX_ROWS),
-                              &fields);
+    optional |= WITH(PARAMS) | WITH(FORMAT) | WITH(SHAPE) | WITH(VALUES) | WITH(MAX_ROWS);
+    Status st = api_read_body(ctx, call, WITH(SQL), optional, &fields);
     return st == OK ? fields_add_statement(ctx, &fields, &call->query) : st;
 }
 

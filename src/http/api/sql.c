@@ -41,7 +41,7 @@ done:
 Status api_batch(Ctx *ctx, ApiCall *call)
 {
     Status st = OK;
-    uint32_t options = WITH_SESSION | WITH(READ_ONLY) | WITH(SHAPE) | WITH(MAX_ROWS);
+    uint32_t options = WITH_SESSION | WITH(READ_ONLY) | WITH(SHAPE) | WITH(VALUES) | WITH(MAX_ROWS);
     Query *query = &call->query;
     Fields fields;
 

@@ -201,7 +201,7 @@ static void put_row(Encoder *encoder, Str row)
         if (is_csv(encoder))
             value_put_csv(out, encoder->types[i], text, encoder->format == RESULT_SPREADSHEET);
         else
-            value_put_json(out, encoder->types[i], text);
+            value_put_json(out, encoder->keeps_text ? NULL : encoder->types[i], text);
     }
     strbuf_append_c(out, row_closing(encoder));
     if (encoder->rows_count == encoder->page_rows)

@@ -22,6 +22,7 @@ typedef struct Encoder {
     StrBuf *out;
     ResultFormat format;
     bool has_objects;  /* in JSON, a row is an object instead of an array */
+    bool keeps_text;   /* in JSON, every value is a string in PostgreSQL's text form */
     int64_t rows_max;  /* of each result; the rest are only counted. 0: all */
     int64_t page_rows; /* not 0: the result has "next", which is a cursor if the page is full */
     const char *keyless_cursor; /* the cursor of a full page, if key_count is 0 */
