@@ -206,7 +206,10 @@ static void end_request(Conn *conn)
                    route_rewind(conn);
     if ((conn->request == CONN_QUERY && !rewinds) || conn->request == CONN_SYNC)
         send_ready(conn);
-    if (conn->shutdown_ns && !conn->wants_close && !sender_is_draining(conn))
+    /* The request may have finished without noticing the cancellation. */
+    bool must_end =
+        atomic_load(&conn->is_terminated) || (conn->shutdown_ns && !sender_is_draining(conn));
+    if (must_end && !conn->wants_close)
         conn_fatal(conn, E_ADMIN_SHUTDOWN, "terminating connection due to administrator command");
 }
 

@@ -161,6 +161,15 @@ def test_a_holder_is_terminated(server):
         expect(b.value("SELECT v FROM t WHERE id = 1") == "3", "the update is lost")
 
 
+def test_a_busy_session_is_terminated(server):
+    """Such a short statement ends before it looks for a cancellation."""
+    with Client(server) as a, Client(server) as b:
+        a.send(*[query("SELECT pg_sleep(0.005)")] * 500)
+        a.until_ready()
+        expect(b.value(f"SELECT pg_terminate_backend({a.pid})") == "t", "nobody was terminated")
+        wait_for(lambda: not b.rows(f"SELECT 1 FROM pg_stat_activity WHERE pid = {a.pid}"), "its end", 10)
+
+
 def test_lock_timeout_ends_an_advisory_wait(server):
     """A wait inside a function is a wait for a lock too."""
     with Client(server) as a, Client(server) as b:
