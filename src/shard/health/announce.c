@@ -2,6 +2,7 @@
 //
 // Compares each Standing with the last one. Every node logs the problems that last. Events come
 // from one node each: an election's from the winner, and the others from the cluster's leader.
+#include "os/steady_clock.h"
 #include "shard/health/events.h"
 #include "shard/health/monitor.h"
 
@@ -107,9 +108,13 @@ static KnownProblem *find_known(Announcer *self, const Problem *problem, int64_t
     return &self->problems[self->problems_count++];
 }
 
+/* It bears the time when the problem was first or last seen, not that of the announcement. */
 static ClusterEvent event_of(const KnownProblem *known, ClusterEventKind kind)
 {
+    int64_t seen_ns = kind == EVENT_PROBLEM ? known->first_ns : known->last_ns;
+
     return (ClusterEvent){.kind = kind,
+                          .time_us = clock_steady_us() - (clock_mono_ns() - seen_ns) / 1000,
                           .node = known->node,
                           .set =
                               problem_infos[known->kind].flags & IS_ABOUT_SET ? known->subject : 0};
@@ -148,6 +153,9 @@ static void announce_resolutions(Announcer *self, bool leads, int64_t now_ns)
         if (known->message)
             shard_log(self->service, "problem %s has ended: %s", problem_infos[known->kind].name,
                       known->message);
+        /* While there was no leader, nobody could record its beginning. */
+        if (known->message && leads && !known->has_event)
+            events_add(self->service->events, event_of(known, EVENT_PROBLEM), "%s", known->message);
         if (known->message && leads)
             events_add(self->service->events, event_of(known, EVENT_RESOLUTION),
                        "no longer true: %s", known->message);
