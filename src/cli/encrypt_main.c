@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cluster/engine.h"
 #include "cluster/log/log_keys.h"
+#include "monitor/local_events.h"
 #include "os/kms/kms.h"
 #include "server/metrics/metrics.h"
 #include "storage/keys/convert.h"
@@ -107,20 +108,36 @@ done:
     return st;
 }
 
+/* These plain files are not worth converting. */
+static Status remove_histories(Ctx *ctx, EncryptJob *job, const char *dir)
+{
+    static const char *const names[] = {METRICS_FILE, RECENT_METRICS_FILE, LOCAL_EVENTS_FILE};
+    Status st = OK;
+
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        bool exists;
+
+        TRY(has(ctx, job, dir, names[i], &exists));
+        if (exists)
+            TRY(files_unlink(ctx, files_os(), scope_printf(job->scope, "%s/%s", dir, names[i])));
+    }
+done:
+    return st;
+}
+
 static Status finish(Ctx *ctx, EncryptJob *job, const char *dir)
 {
     Status st = OK;
     Keyring *ring = NULL;
-    bool is_member, is_encrypted, is_begun, has_metrics;
+    bool is_member, is_encrypted, is_begun;
 
     TRY(node_is_cluster_member(ctx, dir, &is_member));
     TRY(has(ctx, job, dir, KEYRING_NAME, &is_encrypted));
     TRY(has(ctx, job, dir, KEYRING_CONVERTING, &is_begun));
-    TRY(has(ctx, job, dir, METRICS_FILE, &has_metrics));
-    if (is_begun && has_metrics)
-        TRY(files_unlink(ctx, files_os(), scope_printf(job->scope, "%s/" METRICS_FILE, dir)));
-    if (is_begun)
+    if (is_begun) {
+        TRY(remove_histories(ctx, job, dir));
         TRY(convert_files(ctx, files_os(), dir, job->provider));
+    }
     if (is_member)
         TRY(log_keys_encrypt(
             ctx, &(RaftLogOptions){.files = files_os(), .dir = dir, .keys = job->provider}));

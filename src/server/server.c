@@ -19,6 +19,7 @@
 #include "server/gateway/behind.h"
 #include "server/inner/inner.h"
 #include "server/login/rules.h"
+#include "server/metrics/events.h"
 #include "server/ports.h"
 #include "server/replication/services.h"
 #include "server/route/route.h"
@@ -642,7 +643,10 @@ Status server_attach_node(Ctx *ctx, Server *server, Node *node, ClusterControl c
         .cluster = cluster,
     };
 
-    metric_history_attach(server->history, server, storage_files(node_storage(node)));
+    int64_t crashed_us =
+        metric_history_attach(server->history, server, storage_files(node_storage(node)));
+    if (crashed_us)
+        server_record_crash(server, node, crashed_us);
     node_set_control(node, &control);
     mutex_lock(&server->config_mutex);
     server->node = node;
@@ -773,6 +777,7 @@ Status server_run(Ctx *ctx, const ServerOptions *options)
         loop_open(server, &server->loops[i]);
     st = serve(ctx, server);
 done:
+    metric_history_stop(server->history);
     if (close_node(ctx, server) != OK)
         st = ctx->error.status;
     for (uint32_t i = 0; i < server->loops_count; i++)

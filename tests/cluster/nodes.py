@@ -175,7 +175,7 @@ class Node:
 
     def problems(self):
         """The kind and message of each, apart from the warnings about the machine's own disk, the first backup and being a copy."""
-        rows = self.local("SELECT kind, message FROM dbaspot.problems WHERE kind NOT IN ('disk_low', 'backup_missing', 'detached')")
+        rows = self.local("SELECT kind, message FROM dbaspot.problems WHERE kind NOT IN ('disk_low', 'backup_missing', 'backup_failed', 'detached')")
         return [["no_answer", ""]] if rows is None else rows
 
     def metric(self, name):

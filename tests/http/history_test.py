@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The history of the metrics outlives a restart, a damaged file and the death of nodes."""
+"""The history of the metrics outlives a restart, a crash, a damaged file and the death of nodes."""
 
 import pathlib
 import subprocess
@@ -13,6 +13,15 @@ from web import Api, equal, wait_for
 
 def series(server):
     return Api(server).rows("SELECT dbaspot_metrics(300)")[0][0]
+
+
+def await_runs(server, count):
+    """Waits for so many whole runs of the job that saves the samples. Every second run copies them to the other nodes."""
+    def runs():
+        return Api(server).rows("SELECT runs::int + (state = 'running')::int, state FROM dbaspot.jobs WHERE name = 'metrics'")[0]
+
+    begun, _ = runs()
+    wait_for(lambda: (now := runs())[0] >= begun + count and now[1] == "idle", "the job's runs")
 
 
 def test_restart(program):
@@ -32,6 +41,21 @@ def test_restart(program):
         saved.write_bytes(saved.read_bytes()[:-1])
         with web.Server(program, directory=home) as server:
             equal([moment for moment in series(server)[0]["time"] if moment in before["time"]], [])
+
+
+def test_crash(program):
+    with tempfile.TemporaryDirectory() as home:
+        server = web.Server(program, directory=home)
+        try:
+            server.rows(web.ROLES)
+            wait_for(lambda: series(server)[0]["time"], "a sample")
+            before = series(server)[0]["time"]
+            await_runs(server, 1)
+        finally:
+            server.process.kill()
+            server.process.wait()
+        with web.Server(program, directory=home) as server:
+            equal(series(server)[0]["time"][:len(before)], before)
 
 
 def test_encrypted(program):
@@ -56,11 +80,9 @@ def test_encrypted(program):
 def test_dead_leader(program):
     with web.Cluster(program) as cluster:
         leader, follower, _ = cluster.roles()
-        dead, runs = int(leader.id()), "SELECT runs FROM dbaspot.jobs WHERE name = 'metrics'"
-        first = Api(leader).rows(runs)[0][0]
-        wait_for(lambda: int(Api(leader).rows(runs)[0][0]) > int(first) and series(leader)[0]["time"], "a sample")
-        second = Api(leader).rows(runs)
-        wait_for(lambda: Api(leader).rows(runs) != second, "a copy")
+        dead = int(leader.id())
+        wait_for(lambda: series(leader)[0]["time"], "a sample")
+        await_runs(leader, 2)
         leader.kill()
         killed = time.time()
         cluster.leader()

@@ -298,6 +298,9 @@ OWN_STATEMENTS = {
     "TABLE dbaspot.iceberg_tables": set(),
     # A session sees only its own rows, which tests/parquet/dirty_files_test.py checks.
     "TABLE dbaspot.reject_errors": set(),
+    "TABLE dbaspot.health": {*ROLES, "read-only"},
+    "TABLE dbaspot.table_sizes": {*ROLES, "read-only"},
+    "SELECT (SELECT count(*) FROM dbaspot.backups) WHERE current_setting('transaction_read_only') = 'off'": {"analyst"},
     "TABLE dbaspot.legal_holds": {*ROLES, "read-only"},
     # Creating a model needs ONNX Runtime, so tests/inference/model_test.py checks the functions.
     "TABLE dbaspot.models": set(),

@@ -83,13 +83,25 @@ done:
     return st;
 }
 
+/* For the server's dbaspot.backups. If this fails too, the server sees the connection end. */
+static void report_failure(const Ctx *failed, Upstream *upstream)
+{
+    Ctx ctx = {.cancel = failed->cancel};
+
+    if (upstream_request(&ctx, upstream, NULL, NULL, COMMAND_FAILED " %.*s", FAILURE_BYTES_MAX,
+                         failed->error.message) != OK)
+        error_clear(&ctx);
+    ctx_free(&ctx);
+}
+
 /* *has_begun: it has failed while it was copying. */
 static Status create_once(Ctx *ctx, BackupCommand *command, bool *has_begun)
 {
     Status st = OK;
-    Upstream *upstream;
+    Upstream *upstream = NULL;
     BackupSource *source;
     const char *id, *missing = NULL;
+    bool is_stored = false;
 
     TRY(open_source(ctx, command, &upstream, &source, &missing));
     TRY(backup_check_destination(ctx, command->repository, source));
@@ -99,7 +111,8 @@ static Status create_once(Ctx *ctx, BackupCommand *command, bool *has_begun)
     if (missing)
         TRY(parts_mark_partial(ctx, command->repository, source->manifest.checkpoint.end_ts));
     TRY(backup_create(ctx, command->repository, source, command->full, &command->meter, &id));
-    *has_begun = false; /* it is stored */
+    is_stored = true;
+    *has_begun = false;
     if (upstream_request(ctx, upstream, NULL, NULL, COMMAND_KEEP) != OK)
         error_clear(ctx); /* only the event log misses it */
     backup_command_clear_bar(command);
@@ -114,6 +127,8 @@ static Status create_once(Ctx *ctx, BackupCommand *command, bool *has_begun)
     else if (missing)
         FAIL(ctx, E_CANNOT_CONNECT_NOW, "the backup is stored, but it is partial. %s", missing);
 done:
+    if (st != OK && st != E_QUERY_CANCELED && upstream && !is_stored)
+        report_failure(ctx, upstream);
     return st;
 }
 

@@ -25,5 +25,7 @@ Status admin_metrics_finish(Job *job, bool saves);
 void admin_write_time(RowWriter *writer, int64_t us);
 
 void admin_write_ids(RowWriter *writer, NodeIds nodes);
+/* Why the latest backup failed. NULL if it succeeded, or if none is known. */
+const char *admin_last_backup_failure(Scope *scope, const Node *node);
 
 #endif

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cluster as SQL sees it: its nodes, sets and events, and the administration functions, which
+// The cluster as SQL sees it: its nodes and sets, and the administration functions, which
 // are for superusers.
 #include "catalog/acl.h"
 #include "features/admin/admin_int.h"
-#include "monitor/events.h"
-#include "storage/table/table.h"
 
 /* Empty outside a cluster. */
 static ClusterHealth read_health(Session *session, RowWriter *writer)
@@ -90,44 +88,6 @@ Status admin_write_sets(Session *session, Ctx *ctx UNUSED, RowWriter *writer)
         writer_end(writer);
     }
     return OK;
-}
-
-static void write_event(RowWriter *writer, Str key, Str row)
-{
-    ClusterEvent event;
-
-    if (!cluster_event_decode(key, str_copy(writer_scope(writer), row), &event))
-        return;
-    admin_write_time(writer, event.time_us);
-    writer_c(writer, cluster_event_kind_name(event.kind));
-    writer_nonzero(writer, event.node);
-    writer_nonzero(writer, event.set);
-    write_text_or_null(writer, event.user);
-    write_text_or_null(writer, event.database);
-    writer_text(writer, event.message);
-    writer_end(writer);
-}
-
-Status admin_write_events(Session *session, Ctx *ctx, RowWriter *writer)
-{
-    Status st = OK;
-    Storage *storage = session_node(session)->storage;
-    Scope *scope = scope_open(NULL, "events");
-    Snapshot snapshot = {.read_ts = storage_durable_ts(storage),
-                         /* a leader can lose the rest */ .view = storage_view_pin(storage)};
-    RawScan *scan;
-    Str key, row;
-
-    TRY(table_raw_scan_open(ctx, scope, &snapshot, RELATION_EVENTS, (KeyRange){0}, false, &scan));
-    for (uint32_t count = 1; count;) {
-        TRY(table_raw_scan_next(ctx, scan, &key, &row, 1, &count));
-        if (count)
-            write_event(writer, key, row);
-    }
-done:
-    scope_close(scope);
-    storage_view_unpin(snapshot.view);
-    return st;
 }
 
 static Status find_cluster(const Session *session, Ctx *ctx, const ClusterControl **out)

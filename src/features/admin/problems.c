@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The view dbaspot.problems. A cluster collects its nodes' problems itself (shard/health/); those
-// of a single server are found here.
+// The view dbaspot.problems, and its verdict dbaspot.health. A cluster collects its nodes' problems
+// itself (shard/health/); those of a single server are found here.
 #include "bucket/bucket.h"
 #include "catalog/acl.h"
 #include "features/admin/admin_int.h"
@@ -76,6 +76,19 @@ static void add_standby_failure(Scope *scope, ReplicationLink *link, Problems *o
     mutex_unlock(&link->mutex);
 }
 
+static void add_backup_failure(Scope *scope, const Node *node, Problems *out)
+{
+    const char *failure = admin_last_backup_failure(scope, node);
+
+    if (failure)
+        array_push(
+            scope, out,
+            (ClusterProblemRow){.kind = "backup_failed",
+                                .message = "the latest backup did not succeed",
+                                .advice = "Remove the cause, and run \"dbaspot backup\" again.",
+                                .detail = failure});
+}
+
 static Status find_problems(Ctx *ctx, Scope *scope, Node *node, Problems *out)
 {
     const ShardControl *shards = &node->control.cluster.shards;
@@ -93,6 +106,7 @@ static Status find_problems(Ctx *ctx, Scope *scope, Node *node, Problems *out)
         add_archive_failure(scope, &node->replication->archive, out);
         add_standby_failure(scope, &node->replication->standby, out);
     }
+    add_backup_failure(scope, node, out);
     Status st = attachment_is_detached(ctx, node->storage, &is_detached);
     if (is_detached)
         array_push(scope, out,
@@ -127,4 +141,24 @@ Status admin_write_problems(Session *session, Ctx *ctx, RowWriter *writer)
         writer_end(writer);
     }
     return st;
+}
+
+Status admin_write_health(Session *session, Ctx *ctx, RowWriter *writer)
+{
+    Problems problems = {0};
+    uint32_t critical_count = 0;
+    Status st = find_problems(ctx, writer_scope(writer), session_node(session), &problems);
+
+    if (st != OK)
+        return st;
+    for (uint32_t i = 0; i < problems.count; i++)
+        critical_count += problems.data[i].is_critical;
+    if (critical_count)
+        writer_c(writer, "critical");
+    else
+        writer_c(writer, problems.count ? "degraded" : "healthy");
+    writer_int(writer, critical_count);
+    writer_int(writer, problems.count - critical_count);
+    writer_end(writer);
+    return OK;
 }

@@ -67,8 +67,7 @@ Status admin_metrics_step(Job *job)
     static const struct {
         int32_t seconds;
         uint64_t steps;
-    } ranges[] = {{300, 1}, {3600, 5}, {86400, 60}};
-    const uint64_t steps_per_save = 12;
+    } ranges[] = {{300, 2}, {3600, 12}, {86400, 150}};
     uint64_t step = (*(uint64_t *)job->state)++;
     Scope *scope = scope_open(NULL, "metrics");
     MonitoredNode node = node_monitored(job->node);
@@ -78,7 +77,7 @@ Status admin_metrics_step(Job *job)
             cluster_activity_share_metrics(scope, &node, ranges[i].seconds);
     }
     scope_close(scope);
-    return (step + 1) % steps_per_save ? OK : admin_metrics_finish(job, true);
+    return admin_metrics_finish(job, true);
 }
 
 Status admin_metrics_finish(Job *job, bool saves UNUSED)

@@ -68,25 +68,30 @@ MetricHistory *metric_history_new(void)
 {
     MetricHistory *history = mem_alloc_zero(sizeof *history);
 
+    mutex_init(&history->file_mutex);
     mutex_init(&history->mutex);
     return history;
 }
 
-void metric_history_attach(MetricHistory *history, Server *server, Files *files)
+int64_t metric_history_attach(MetricHistory *history, Server *server, Files *files)
 {
     Str directory = settings_string(server->settings, SETTING_DATA_DIRECTORY);
+    int64_t crashed_us = 0;
 
+    mutex_lock(&history->file_mutex);
     history->files = files;
-    if (history->path || directory.len == 0 || str_is(directory, ":memory:"))
-        return;
-    history->path = mem_printf("%s/" METRICS_FILE, directory.ptr);
-    mutex_lock(&history->mutex);
-    if (metric_history_load(history)) {
-        const MetricSample *last = sample_at(history->rings, history->rings->count - 1);
+    if (!history->path && !history->is_stopped && directory.len && !str_is(directory, ":memory:")) {
+        history->path = mem_printf("%s/" METRICS_FILE, directory.ptr);
+        history->recent_path = mem_printf("%s/" RECENT_METRICS_FILE, directory.ptr);
+        crashed_us = metric_history_load_locked(history);
+        mutex_lock(&history->mutex);
+        const MetricSample *last = newest_sample(history);
         atomic_store(&server->backup_s, (int64_t)last->values[METRIC_BACKUP_TIME]);
         atomic_store(&server->backup_done_s, (int64_t)last->values[METRIC_BACKUP_DONE_TIME]);
+        mutex_unlock(&history->mutex);
     }
-    mutex_unlock(&history->mutex);
+    mutex_unlock(&history->file_mutex);
+    return crashed_us;
 }
 
 void metric_history_start(MetricHistory *history, Loop *loop)
@@ -104,6 +109,8 @@ void metric_history_free(MetricHistory *history)
             strbuf_free(&history->copies[level][i].json);
     }
     mem_free(history->path);
+    mem_free(history->recent_path);
+    mutex_free(&history->file_mutex);
     mutex_free(&history->mutex);
     mem_free(history);
 }

@@ -28,9 +28,14 @@ struct MetricHistory {
     Loop *loop;
     uv_timer_t timer;
     int64_t warned_ns; /* about the disk; 0: it is not low */
+    Mutex file_mutex;  /* guards the members up to the next mutex, and is taken before that */
     char *path;        /* of the saved samples; NULL: there is no data directory */
-    Files *files;      /* those of the open node */
-    Mutex mutex;       /* guards the rest */
+    char *recent_path;
+    Files *files;    /* those of the open node */
+    double saved_s;  /* the time of the newest sample in the file at `path` */
+    int64_t save_ns; /* when that file is due again */
+    bool is_stopped;
+    Mutex mutex; /* guards the rest */
     uint32_t node;
     Ring rings[LEVELS];
     HistoryCopy copies[LEVELS][COPIES_MAX];
@@ -41,9 +46,16 @@ static inline MetricSample *sample_at(Ring *ring, uint64_t at)
     return &ring->samples[at % ARRAY_COUNT(ring->samples)];
 }
 
+/* Zeros if there is none. */
+static inline const MetricSample *newest_sample(MetricHistory *history)
+{
+    return sample_at(history->rings, MAX(history->rings->count, 1u) - 1);
+}
+
 /* The finest resolution that covers so many seconds. */
 size_t metric_history_level(int32_t seconds);
-/* Replaces the rings with the saved samples. False if the file is missing or damaged. */
-bool metric_history_load(MetricHistory *history);
+/* Fills the empty rings from the files that are sound. Returns as metric_history_attach does.
+   REQUIRES(file_mutex) */
+int64_t metric_history_load_locked(MetricHistory *history);
 
 #endif

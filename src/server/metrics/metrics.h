@@ -56,18 +56,25 @@ void metrics_expose(Loop *loop, StrBuf *out);
 const char *metrics_unready_reason(const Loop *loop, bool with_shards);
 
 /* The saved history, in the data directory. */
-#define METRICS_FILE "metrics"
+#define METRICS_FILE        "metrics"
+/* The samples since that was written. A shutdown removes it, so at a start it shows a crash. */
+#define RECENT_METRICS_FILE "metrics.recent"
 
 MetricHistory *metric_history_new(void);
 /* With each node that the server opens; the first call loads the saved samples. `files` encrypt if
-   the directory does, and must be valid whenever that node saves the history. */
-void metric_history_attach(MetricHistory *history, Server *server, Files *files);
+   the directory does, and must be valid whenever that node saves the history. If the previous
+   run crashed, that call returns the last time when it was seen running, in microseconds since
+   1970. Otherwise the result is 0. */
+int64_t metric_history_attach(MetricHistory *history, Server *server, Files *files);
 /* Takes samples until the loop closes its handles. */
 void metric_history_start(MetricHistory *history, Loop *loop);
+/* The server shuts down in order. Call it before the node closes. */
+void metric_history_stop(MetricHistory *history);
 void metric_history_free(MetricHistory *history);
 /* Appends a JSON object with an array per metric; counters become rates. Any thread. */
 void metric_history_write(MetricHistory *history, int32_t seconds, StrBuf *out);
-/* Writes the samples to the data directory, for the next start. Any thread, like the rest. */
+/* Writes the samples to the data directory, for the next start: all of them once a minute and after
+   metric_history_stop, and otherwise the recent ones. Any thread, like the rest. */
 Status metric_history_save(Ctx *ctx, MetricHistory *history);
 /* Keeps copies of a JSON array of objects that metric_history_write has made on other nodes. */
 void metric_history_keep(MetricHistory *history, int32_t seconds, Str nodes);

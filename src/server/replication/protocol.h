@@ -21,6 +21,10 @@
    KEEP says that it is stored. */
 #define COMMAND_CHECKPOINT "CHECKPOINT"
 #define COMMAND_KEEP       "KEEP"
+/* The rest of the message is text instead of numbers: why the client's backup has failed. Release
+   0.2.0 refuses it. */
+#define COMMAND_FAILED     "FAILED"
+#define FAILURE_BYTES_MAX  400
 /* As CHECKPOINT 0, but it leaves out the sets that have no leader. */
 #define COMMAND_PARTIAL    "PARTIAL"
 /* Answers with a sentence about what PARTIAL has left out, or with nothing. */

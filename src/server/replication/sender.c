@@ -11,6 +11,7 @@
 #include "node/node.h"
 #include "os/clock.h"
 #include "os/host.h"
+#include "server/metrics/events.h"
 #include "server/route/route.h"
 #include "session/monitor/observed.h"
 #include "session/security/residency.h"
@@ -25,7 +26,7 @@
 #include <stdlib.h>
 
 #define ARGUMENTS_MAX 4
-#define COMMAND_SIZE  128
+#define COMMAND_SIZE  (128 + FAILURE_BYTES_MAX)
 #define MESSAGE_BYTES ((size_t)256 << 10)
 #define STREAM_NS     INT64_C(250000000)
 #define DRAIN_NS      INT64_C(10000000000)
@@ -46,6 +47,7 @@ typedef struct Sender {
     BackupSources parts;
     uint64_t provisional_slot;
     bool is_backup, may_be_partial;
+    bool has_outcome;           /* the end of its backup has been recorded */
     uint64_t permitted_version; /* see residency_check_copy */
     LogCursor *cursor;
     Scope *feed_scope;
@@ -146,23 +148,50 @@ static Status run_missing(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args 
     return OK;
 }
 
+/* A connection takes at most one backup. */
+static void record_outcome(Sender *sender, ClusterEventKind kind, const char *message)
+{
+    Server *server = sender->conn->loop->server;
+
+    if (sender->has_outcome)
+        return;
+    sender->has_outcome = true;
+    server_record_event(server, server->node,
+                        (ClusterEvent){.kind = kind,
+                                       .user = session_user(sender->conn->session),
+                                       .message = str_from(message)});
+}
+
+static void record_failure(Sender *sender, Str cause)
+{
+    size_t bad_at;
+
+    if (!str_utf8_valid(cause, &bad_at)) /* the client may have cut it within a character */
+        cause.len = bad_at;
+    record_outcome(
+        sender, EVENT_PROBLEM,
+        scope_printf(sender->scratch, BACKUP_FAILURE_PREFIX "%.*s", (int)cause.len, cause.ptr));
+}
+
+static Status run_failed(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args UNUSED)
+{
+    record_failure(sender, str_trim(str_from(sender->command + strlen(COMMAND_FAILED))));
+    return OK;
+}
+
 static Status run_keep(Ctx *ctx UNUSED, Sender *sender, const uint64_t *args UNUSED)
 {
-    ShardService *shards = server_shards(sender->conn->loop->server);
     const char *missing = sender->parts.missing_sets;
 
     sender->provisional_slot = 0;
-    if (sender->is_backup && sender->source)
-        atomic_store(&sender->conn->loop->server->backup_done_s, clock_wall_us() / 1000000);
-    if (!shards || !sender->is_backup || !sender->source)
+    if (!sender->is_backup || !sender->source)
         return OK;
+    atomic_store(&sender->conn->loop->server->backup_done_s, clock_wall_us() / 1000000);
     const char *message =
         scope_printf(sender->scratch, "took a backup up to %s%s%s",
                      commit_time_text(sender->source->manifest.checkpoint.end_ts).text,
                      missing ? ", without the sets " : "", missing ? missing : "");
-    shard_add_event(shards, (ClusterEvent){.kind = EVENT_BACKUP,
-                                           .user = session_user(sender->conn->session),
-                                           .message = str_from(message)});
+    record_outcome(sender, EVENT_BACKUP, message);
     return OK;
 }
 
@@ -451,7 +480,7 @@ static const struct {
     {COMMAND_FETCH, 3, run_fetch},     {COMMAND_STREAM, 4, run_stream},
     {COMMAND_PART, 1, run_part},       {COMMAND_RELEASE, 1, run_release},
     {COMMAND_PARTIAL, 0, run_partial}, {COMMAND_MISSING, 0, run_missing},
-    {COMMAND_FOLLOW, 4, run_follow},
+    {COMMAND_FOLLOW, 4, run_follow},   {COMMAND_FAILED, 0, run_failed},
 };
 
 static Status dispatch(Ctx *ctx, Sender *sender)
@@ -461,6 +490,8 @@ static Status dispatch(Ctx *ctx, Sender *sender)
     uint64_t args[ARGUMENTS_MAX] = {0};
     uint32_t count = 0;
 
+    if (str_is(name, COMMAND_FAILED)) /* text follows, which run_failed reads */
+        rest += strlen(rest);
     while (count < ARGUMENTS_MAX && rest[0] == ' ' && rest[1] >= '0' && rest[1] <= '9')
         args[count++] = strtoull(rest, &rest, 10);
     for (size_t i = 0; i < ARRAY_COUNT(commands) && !*rest; i++) {
@@ -557,6 +588,8 @@ void sender_close(Conn *conn)
     if (!sender)
         return;
     thread_join(&sender->thread);
+    if (sender->is_backup && sender->source)
+        record_failure(sender, STR("its connection ended before it was stored"));
     if (sender->is_streaming) {
         atomic_fetch_sub(&conn->loop->server->streams_count, 1);
         replication_stream_remove(node_replication(conn->loop->server->node), &sender->stream);
