@@ -30,22 +30,22 @@ export const duration: Format = (seconds) => {
     return unit ? `${rounded(seconds / unit[0])} ${unit[1]}` : "0";
 };
 
-/** A timestamp from the server, in the browser's time zone. */
-export const moment = (value?: string | null) =>
-    value ? new Date(value.replace(" ", "T").replace(/[+-]\d\d$/, "$&:00")).toLocaleString("en-GB") : "–";
+/** A timestamp from the server. All times are in UTC, as in the server's messages and commands. */
+export function moment(value?: string | null): string {
+    if (!value) return "–";
+    const date = new Date(value.replace(" ", "T").replace(/[+-]\d\d$/, "$&:00"));
+    return isNaN(date.getTime()) ? value : `${date.toISOString().slice(0, 19).replace("T", " ")} UTC`;
+}
+
+export const shortened = (value: string, length: number) =>
+    value.length > length ? value.slice(0, length - 1) + "…" : value;
 
 export const optional = (format: Format, value?: number | null) => (value == null ? "–" : format(value));
 export const isNumeric = ({ type }: Column) => /^(int[248]|float[48]|numeric)$/.test(type);
 
-export function text(value: unknown): string {
-    if (value instanceof Uint8Array)
-        return "\\x" + Array.from(value, (byte) => byte.toString(16).padStart(2, "0")).join("");
-    if (Array.isArray(value))
-        return `[${value.map((item) => (typeof item === "string" ? JSON.stringify(item) : text(item))).join(", ")}]`;
-    return typeof value === "object" ? JSON.stringify(value) : `${value as string}`;
-}
+export const text = (value: unknown) => (typeof value === "object" ? JSON.stringify(value) : `${value as string}`);
 
-/** CSV in which a spreadsheet finds no formulas, as in the server's format "spreadsheet". */
+/** CSV in which a spreadsheet finds no formulas, as in the server's format "spreadsheet". The values are text. */
 export function spreadsheet({ columns, values }: Result): string {
     const quote = (cell: string) => `"${cell.replace(/^[=+\-@\t\r\n]/, "'$&").replaceAll('"', '""')}"`;
     const rows = values.map((row) =>

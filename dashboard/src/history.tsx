@@ -41,9 +41,12 @@ interface Props {
     format: Format;
     nodes: History[];
     seconds: number;
+    /** Why the history could not be read. */
+    error?: Error;
 }
 
-export function HistoryChart({ title, metric, format, nodes, seconds }: Props) {
+export function HistoryChart({ title, metric, format, nodes, seconds, error }: Props) {
+    const absence = error ? "The samples could not be read." : "No samples yet.";
     const times = [...new Set(nodes.flatMap(({ time }) => time))].sort((a, b) => a - b);
     const shown = times.filter((time) => time > times.at(-1)! - seconds);
     const step = Math.min(...shown.slice(1).map((time, at) => time - shown[at]!));
@@ -56,7 +59,7 @@ export function HistoryChart({ title, metric, format, nodes, seconds }: Props) {
     }));
     return (
         <Panel title={title}>
-            {x.length > 1 ? <Chart x={x} lines={lines} format={format} /> : <p class="empty">No samples yet.</p>}
+            {x.length > 1 ? <Chart x={x} lines={lines} format={format} /> : <p class="empty">{absence}</p>}
         </Panel>
     );
 }

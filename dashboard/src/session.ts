@@ -2,14 +2,18 @@
 //
 // The signed-in session, and hooks that run SQL in it. The dashboard has no API of its own, so it
 // shows exactly what the role may read.
-import { type Client, DatabaseError, type QueryOptions, sql, type Statement } from "dbaspot";
+import { type Client, type Column, DatabaseError, type QueryOptions, sql, type Statement } from "dbaspot";
 import { createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 
 export const BASE_URL = new URL(".", location.href).href;
 /** Marks the dashboard's own polling, which the activity page leaves out. */
 export const OWN_MARK = "/* dashboard */";
+export const marked = (statement: Statement) => sql`(${sql.unsafe(OWN_MARK)} ${statement})`;
 const POLL_TIMEOUT_MS = 15_000;
+
+export const CONNECTABLE_DATABASES = sql`
+    SELECT datname::text AS name FROM pg_database WHERE NOT datistemplate AND has_database_privilege(oid, 'CONNECT') ORDER BY 1`;
 
 export interface Login {
     token: string;
@@ -17,12 +21,22 @@ export interface Login {
     database: string;
 }
 
-export const SessionContext = createContext<(Login & { client: Client; forget: () => void }) | null>(null);
+interface Session extends Login {
+    /** Its statements run in the chosen database, unless they name another. */
+    client: Client;
+    choose: (database: string) => void;
+    forget: () => void;
+}
+
+export const SessionContext = createContext<Session | null>(null);
 export const useSession = () => useContext(SessionContext)!;
 
 /** After a failure, `data` is the last that was received. */
 export interface Polled<T> {
     data?: T;
+    columns?: Column[];
+    /** The same rows as arrays. */
+    values?: unknown[][];
     error?: Error;
 }
 
@@ -42,15 +56,12 @@ export function useRows<T>(statement: Statement, options: PollOptions = {}): Pol
         async function load() {
             try {
                 const signal = AbortSignal.timeout(POLL_TIMEOUT_MS);
-                const { rows } = await client.query<T>(sql`(${sql.unsafe(OWN_MARK)} ${statement})`, {
-                    ...options,
-                    signal,
-                });
-                if (isActive) setState({ data: rows });
+                const { rows, columns, values } = await client.query<T>(marked(statement), { ...options, signal });
+                if (isActive) setState({ data: rows, columns, values });
             } catch (error) {
                 if (!isActive) return;
                 if (error instanceof DatabaseError && error.sqlstate === "28P01") forget();
-                setState(({ data }) => ({ data, error: error as Error }));
+                setState((last) => ({ ...last, error: error as Error }));
             }
         }
         async function poll() {
@@ -66,20 +77,20 @@ export function useRows<T>(statement: Statement, options: PollOptions = {}): Pol
     return state;
 }
 
-/** The progress and the error of something that the user started. */
+/** The progress of something that the user started, and its error or the sentence that it returned. */
 export function useAction() {
-    const [state, setState] = useState<{ isRunning?: boolean; error?: Error }>({});
+    const [state, setState] = useState<{ isRunning?: boolean; error?: Error; report?: string }>({});
     function run(action: () => Promise<unknown>) {
         setState({ isRunning: true });
         action().then(
-            () => setState({}),
+            (report) => setState(typeof report === "string" ? { report } : {}),
             (error: Error) => setState({ error }),
         );
     }
     return { ...state, run };
 }
 
-/** State that survives a reload of the tab. */
+/** State that survives a change of page, and a reload of the tab. */
 export function useStored<T>(key: string, initial: T): [T, (value: T) => void] {
     const [value, setValue] = useState(
         () => (JSON.parse(sessionStorage.getItem(key) ?? "null") as T | null) ?? initial,

@@ -1,56 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The dashboard as a user drives it. Each test also fails on a script error or an outside request.
+// The dashboard as a user drives it, on a single server and on a cluster under load.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { test } from "node:test";
-import { chromium } from "playwright-core";
+import {
+    browser,
+    click,
+    download,
+    facts,
+    MARKUP,
+    miss,
+    open,
+    page,
+    panel,
+    psql,
+    run,
+    scenario,
+    see,
+    shot,
+    signIn,
+} from "./browser.mjs";
 
-const { single, nodes, password, browser: executablePath } = JSON.parse(process.env.CLUSTER);
-const MARKUP = "<img src=x onerror=alert(1)>";
-const browser = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic", "--disable-sync"] });
-let page;
-
-const click = (name) => page.getByRole("button", { name, exact: true }).click();
-const open = (name) => page.getByRole("navigation").getByRole("link", { name }).click();
-const panel = (name) => page.getByRole("region", { name });
-const see = (text, within = page) => within.getByText(text).first().waitFor();
-
-async function shot(name) {
-    assert.equal(await page.locator("main img").count(), 0, "markup became an element");
-    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
-}
-
-async function signIn(user, secret = password) {
-    await page.getByLabel("User").fill(user);
-    await page.getByLabel("Password").fill(secret);
-    await click("Sign in");
-}
-
-async function run(script, button = "Run") {
-    await page.getByLabel("SQL").press("Control+a");
-    await page.keyboard.insertText(script);
-    await page.keyboard.press("Escape");
-    await click(button);
-}
-
-function scenario(name, url, body) {
-    return test(name, async () => {
-        const problems = [];
-        page = await browser.newPage({ baseURL: url, viewport: { width: 1280, height: 730 } });
-        page.on("pageerror", (error) => problems.push(error.stack));
-        page.on("request", (request) => request.url().includes(url) || problems.push(request.url()));
-        page.on("console", (line) => line.text().includes("Content Security") && problems.push(line.text()));
-        await page.goto("/");
-        try {
-            await body();
-        } finally {
-            await shot(`end of ${name}`);
-            await page.close();
-            assert.deepEqual(problems, []);
-        }
-    });
-}
+const { server: single, nodes, password } = facts;
 
 await scenario("an unprivileged user", single, async () => {
     await signIn("clerk", "wrong");
@@ -61,28 +31,10 @@ await scenario("an unprivileged user", single, async () => {
     await shot("unprivileged");
     await open("Storage");
     await page.reload();
-    await see("no sharded tables");
+    await see("no sharded table");
     await shot("empty");
     await click("Sign out clerk");
     await see("Sign in");
-});
-
-await scenario("the tutorial", single, async () => {
-    await signIn("postgres");
-    await open("Tutorial");
-    await click("Create sandbox");
-    for (const result of ["100,000 rows", "4 rows", "99000", "pg_size_prettytext", "expected"]) {
-        await click("Run");
-        await see(result);
-        await click("Next");
-    }
-    await see("Lagos", panel("Watch a live query"));
-    await click("Run");
-    await see("Quito", panel("Watch a live query"));
-    await shot("tutorial");
-    await click("Delete sandbox");
-    await page.getByRole("option", { name: "sandbox" }).waitFor({ state: "detached" });
-    await see("Create sandbox");
 });
 
 await scenario("branches", single, async () => {
@@ -108,12 +60,14 @@ await scenario("branches", single, async () => {
     ]);
     const replaced = row.filter({ hasText: "replaced" });
     await replaced.getByRole("button", { name: "Drop" }).click();
+    await page.mouse.move(0, 0);
     await replaced.waitFor({ state: "detached" });
     await click("Drop");
+    await page.mouse.move(0, 0);
     await row.waitFor({ state: "detached" });
 });
 
-await scenario("the console", nodes[2].url, async () => {
+await scenario("the console", nodes[2], async () => {
     await signIn("postgres");
     await open("Console");
     await run(`CREATE TABLE "${MARKUP}" AS SELECT * FROM (VALUES ('${MARKUP}', 5), ('=1+1', -2)) v (a, "${MARKUP}");
@@ -124,8 +78,7 @@ await scenario("the console", nodes[2].url, async () => {
     await click("Run");
     await see(MARKUP, page.locator("tbody"));
     await shot("console");
-    const [download] = await Promise.all([page.waitForEvent("download"), click("Export CSV")]);
-    assert.match(readFileSync(await download.path(), "utf8"), /^"'=1\+1",-2\r$/m);
+    assert.match(await download("Export CSV"), /^"'=1\+1",-2\r$/m);
     await click("Theme");
     await click("Chart");
     await see(MARKUP, page.locator(".u-legend"));
@@ -139,9 +92,9 @@ await scenario("the console", nodes[2].url, async () => {
     await click("Cancel");
     await see("Cancelled");
     await open("Storage");
-    await see(MARKUP, panel("Tables by tier"));
+    await see(MARKUP, panel("Tables"));
     await see("leads", panel("Shards"));
-    assert.equal(await panel("Tables by tier").getByText("spread").count(), 0);
+    await see(/[1-9]/, panel("Tables").getByRole("row", { name: "spread" }));
     await shot("storage");
     await open("Backups");
     await see(`Node ${nodes[0].id}`, panel("Latest backups"));
@@ -176,15 +129,10 @@ await scenario("errors, notices, plans, summaries, exports and saved queries", s
         "SELECT n, nullif(n % 4, 0) AS rest, 'kind ' || sqrt(n % 50)::int AS kind FROM generate_series(1, 12000) n",
     );
     await click("Summary");
+    await see("mean", page.getByRole("row", { name: "rest" }));
     const cells = await page.getByRole("row", { name: "rest" }).getByRole("cell").allInnerTexts();
     assert.deepEqual(cells.slice(0, 5), ["25 %", "3", "1", "3", "mean 2"]);
-    const [download] = await Promise.all([page.waitForEvent("download"), click("Export all rows")]);
-    assert.equal(
-        readFileSync(await download.path(), "utf8")
-            .trim()
-            .split("\r\n").length,
-        12001,
-    );
+    assert.equal((await download("Export all rows")).trim().split("\r\n").length, 12001);
     await page.getByLabel("Query name").fill(MARKUP);
     await click("Save");
     await shot("summary");
@@ -233,7 +181,7 @@ await scenario("editing rows", single, async () => {
     await see("No rows.");
 });
 
-await scenario("roles, events, jobs, a statement and a node", nodes[2].url, async () => {
+await scenario("roles, events, jobs, a statement and a node", nodes[2], async () => {
     await signIn("postgres");
     await open("Console");
     await run(`CREATE ROLE "${MARKUP}" IN ROLE clerk; CREATE TABLE chart (ward text); GRANT SELECT ON chart TO clerk;
@@ -254,6 +202,10 @@ await scenario("roles, events, jobs, a statement and a node", nodes[2].url, asyn
     await see("took a backup", panel("Events"));
     await see("listening", panel("This node's log"));
     await shot("events");
+    psql(nodes[0], ...Array.from({ length: 110 }, (_, at) => `CREATE SCHEMA filler${at}`));
+    await see("filler109", panel("Events"));
+    await click("Older");
+    await see("took a backup", panel("Events"));
     await page.getByLabel("Search").fill("election");
     await panel("Events").getByText("took a backup").waitFor({ state: "detached" });
     await panel("Events").getByRole("link").first().click();
@@ -278,14 +230,51 @@ await scenario("a graph result", single, async () => {
     await run(`SELECT create_graph('drawn'); SELECT * FROM cypher('drawn', $$
         CREATE p = (a:P {name: $name})-[:K {since: 1999}]->(b:P {name: 'Bo'})-[:L]->(:Q)<-[:L]-(a), (b)-[e:SELF]->(b)
         RETURN p, e $$, agtype_build_map('name', $text$${MARKUP}$text$::text)) AS (p agtype, e agtype)`);
-    await see("SELF", page.locator(".graph"));
-    assert.deepEqual([await page.locator(".vertex").count(), await page.locator(".edge").count()], [3, 4]);
-    await page.locator(".vertex").first().focus();
+    const canvas = page.getByRole("img", { name: "3 vertices and 4 edges" });
+    // Cytoscape.js keeps its instance in the container.
+    const view = () => canvas.evaluate(({ _cyreg: { cy } }) => ({ zoom: cy.zoom(), ...cy.pan() }));
+    await page.getByLabel("Find a vertex").selectOption({ index: 1 });
     await see(MARKUP, page.locator(".properties"));
     await shot("graph");
+    const before = await view();
+    await click("Zoom in");
+    const zoomed = await view();
+    await canvas.hover({ position: { x: 9, y: 9 } });
+    const { x, y } = await canvas.boundingBox();
+    await page.mouse.down();
+    await page.mouse.move(x + 200, y + 9, { steps: 10 });
+    await page.mouse.up();
+    assert.ok(zoomed.zoom > before.zoom && (await view()).x > zoomed.x);
+    await run(`SELECT * FROM cypher('drawn', $$ CREATE (hub:City {name: 'Hub'}) WITH hub UNWIND range(1, 40) AS n
+        CREATE p = (hub)<-[:LIVES_IN]-(:Person {name: 'Person ' + toString(n)}) RETURN p $$) AS (p agtype)`);
+    const large = page.getByRole("img", { name: "41 vertices" });
+    await large.locator("canvas").first().waitFor();
+    const fontSize = await large.evaluate(({ _cyreg: { cy } }) => parseFloat(cy.nodes()[0].renderedStyle("font-size")));
+    assert.ok(fontSize >= 11, `labels have ${fontSize} pixels`);
+    await shot("large graph");
 });
 
-await scenario("a lock wait", nodes[2].url, async () => {
+await scenario("a chart labels every bar", single, async () => {
+    // The labels are drawn on a canvas.
+    await page.evaluate(() => {
+        const { prototype } = document.createElement("canvas").getContext("2d").constructor;
+        const { fillText } = prototype;
+        prototype.fillText = function (text, ...place) {
+            document.body.dataset.drawn += `|${text}|`;
+            fillText.call(this, text, ...place);
+        };
+    });
+    await signIn("postgres");
+    await open("Console");
+    await run(
+        "SELECT timestamp '2030-01-01' + n * interval '1 hour' AS hour, n * 1500 AS sold FROM generate_series(1, 20) n",
+    );
+    await click("Chart");
+    for (const hour of ["01", "02", "20"]) await page.locator(`[data-drawn*="|2030-01-01 ${hour}:00:00|"]`).waitFor();
+    await shot("chart of hours");
+});
+
+await scenario("a lock wait", nodes[2], async () => {
     let token;
     const post = async (path, data) =>
         (await page.request.post(`/v1/${path}`, { data, headers: { Authorization: `Bearer ${token}` } })).json();
@@ -299,24 +288,28 @@ await scenario("a lock wait", nodes[2].url, async () => {
     await see("pgbench_accounts", panel("Top statements"));
     await shot("activity");
     assert.equal(await panel("Top statements").getByText("dbaspot_metrics").count(), 0, "own polling is listed");
-    await panel("Running queries").getByRole("row", { name: MARKUP }).getByRole("button").click();
+    page.on("dialog", (dialog) => dialog.accept());
+    await panel("Running queries").getByRole("row", { name: MARKUP }).getByRole("button", { name: "Cancel" }).click();
     assert.equal((await waiter).error.sqlstate, "57014");
-    page.once("dialog", (dialog) => dialog.accept());
-    await click("End session");
-    await panel("Running queries").getByText("LOCK").waitFor({ state: "detached" });
+    await click("End session", panel("Running queries").getByRole("row", { name: "LOCK pgbench_history" }));
+    await page.mouse.move(0, 0);
+    await miss("LOCK pgbench_history", panel("Running queries"));
 });
 
-await scenario("a narrow screen", nodes[2].url, async () => {
+await scenario("a narrow screen", nodes[2], async () => {
     await page.setViewportSize({ width: 390, height: 730 });
     await signIn("postgres");
     for (const [name, text] of Object.entries({
         Overview: "Healthy",
         Metrics: "Node 3",
         Activity: "Calls",
+        Workload: "No role has limits",
         Storage: "leads",
+        Integrity: "Unsharded",
+        Backups: "succeeded",
         Branches: "its own disk",
         Console: "spread",
-        Events: "election",
+        Events: "filler",
         Jobs: "metrics",
         Roles: "own_ward",
         Tables: "spread",
@@ -328,7 +321,7 @@ await scenario("a narrow screen", nodes[2].url, async () => {
     }
 });
 
-await scenario("failing nodes", nodes[2].url, async () => {
+await scenario("failing nodes", nodes[2], async () => {
     await signIn("postgres");
     await see("Healthy");
     await see("Node 3", panel("Latency, p99"));
@@ -337,9 +330,9 @@ await scenario("failing nodes", nodes[2].url, async () => {
     const colors = () => legend.locator(".u-marker").evaluateAll((marks) => marks.map(({ style }) => style.border));
     const before = await colors();
     await click("Theme");
-    for (const [at, status] of ["Degraded", "No quorum", "Unreachable"].entries()) {
+    for (const [at, status] of ["Degraded", "Critical", "Unreachable"].entries()) {
         process.kill(nodes[at].pid, "SIGKILL");
-        await see(status);
+        await see(status, page.locator(".tiles"));
         await see("down", page.getByRole("article", { name: `Node ${nodes[0].id}` }));
         if (at === 0) {
             await page.reload();

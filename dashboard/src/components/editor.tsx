@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The adapter for CodeMirror: PostgreSQL syntax, and completion of tables and columns.
+import { acceptCompletion, autocompletion, completionKeymap } from "@codemirror/autocomplete";
+import { insertNewlineAndIndent } from "@codemirror/commands";
 import { PostgreSQL, sql } from "@codemirror/lang-sql";
 import { syntaxHighlighting } from "@codemirror/language";
 import { Compartment } from "@codemirror/state";
@@ -17,6 +19,26 @@ export interface EditorProps {
 }
 
 const language = new Compartment();
+
+/** Enter always starts a line, even while completions are offered. Tab takes one, or else leaves the editor. */
+const KEYS = [
+    { key: "Enter", run: insertNewlineAndIndent },
+    { key: "Tab", run: acceptCompletion },
+    ...completionKeymap.filter(({ key }) => key !== "Enter"),
+];
+
+/** The offsets at which a script's statements begin. */
+export function statementStarts(script: string): number[] {
+    const starts: number[] = [];
+    let isInBody = false;
+    for (const { from, to } of PostgreSQL.language.parser.parse(script).topNode.getChildren("Statement")) {
+        const statement = script.slice(from, to);
+        if (!isInBody && statement !== ";") starts.push(from);
+        // The editor's grammar does not know that BEGIN ATOMIC encloses statements.
+        isInBody = isInBody ? !/^end\b/i.test(statement) : /\bbegin\s+atomic\b(?!\s+end\b)/i.test(statement);
+    }
+    return starts;
+}
 
 interface Props extends EditorProps {
     onRun: () => void;
@@ -40,7 +62,8 @@ export function Editor(props: Props) {
             parent: element.current!,
             doc: props.value,
             extensions: [
-                keymap.of([{ key: "Mod-Enter", run }]),
+                keymap.of([{ key: "Mod-Enter", run }, ...KEYS]),
+                autocompletion({ defaultKeymap: false, interactionDelay: 0 }),
                 basicSetup,
                 EditorView.lineWrapping,
                 language.of([]),

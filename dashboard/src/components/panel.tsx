@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Panels, errors, badges and tables.
+// Panels, messages, badges and the contents of cells.
 import { DatabaseError } from "dbaspot";
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { type Format, optional, text } from "../format";
-import type { Polled } from "../session";
+import { text } from "../format";
 
 export function Panel({ title, children }: { title: string; children: ComponentChildren }) {
     return (
@@ -16,17 +14,34 @@ export function Panel({ title, children }: { title: string; children: ComponentC
     );
 }
 
+/** The node does not answer, or cannot reach the nodes that it needs. */
+export const isUnreachable = (error?: Error) =>
+    error instanceof DatabaseError ? /^(08|57P0[13])/.test(error.sqlstate) : error?.name === "TimeoutError";
+
 export function Problem({ error, children }: { error?: Error; children?: ComponentChildren }) {
     if (!error) return null;
     const known = error instanceof DatabaseError ? error : undefined;
-    const needsMonitor = known?.sqlstate === "42501" && error.message.includes("dbaspot_metrics");
     return (
         <p role="alert" class="problem">
+            {isUnreachable(error) && <strong>Not reachable: </strong>}
+            {known?.sqlstate === "42501" && <strong>Not permitted: </strong>}
             {known && <code>{known.sqlstate}</code>} {error.message}
-            {[known?.detail, known?.hint, needsMonitor && "Metrics need the role pg_monitor."].map(
-                (line) => line && <small>{line}</small>,
-            )}
+            {[known?.detail, known?.hint, known?.context].map((line) => line && <small>{line}</small>)}
             {children}
+        </p>
+    );
+}
+
+export function NotPermitted({ lacking }: { lacking: string }) {
+    return <p class="empty warning">Not permitted: this needs {lacking}.</p>;
+}
+
+/** What an action has done. */
+export function Report({ text }: { text?: string }) {
+    if (!text) return null;
+    return (
+        <p role="status" class="report">
+            {text}
         </p>
     );
 }
@@ -53,62 +68,9 @@ export function Tile({ title, value, tone }: { title: string; value: string; ton
 /** A cell's text that may be long. */
 export const wrapped = (value: unknown) => <span class="wrapped">{text(value ?? "–")}</span>;
 
-interface TableColumn<T> {
-    key: keyof T;
-    title: string;
-    format?: Format;
-    render?: (row: T) => ComponentChildren;
-}
-
-interface TableProps<T> {
-    title: string;
-    rows: Polled<T[]>;
-    columns: TableColumn<T>[];
-    empty: string;
-}
-
-/** A panel with a table that a click on a heading sorts. */
-export function Table<T>({ title, rows: { data, error }, columns, empty }: TableProps<T>) {
-    const [order, setOrder] = useState<{ key: keyof T; sign: number }>();
-    const rows = [...(data ?? [])];
-    if (order) rows.sort(({ [order.key]: a }, { [order.key]: b }) => order.sign * (Number(a > b) - Number(a < b)));
-
-    const heading = ({ key, title, format }: TableColumn<T>) => (
-        <th
-            class={format && "number"}
-            aria-sort={order?.key !== key ? undefined : order.sign > 0 ? "ascending" : "descending"}
-        >
-            <button onClick={() => setOrder({ key, sign: order?.key === key ? -order.sign : -1 })}>{title}</button>
-        </th>
-    );
-    const cell = (row: T, { key, format, render }: TableColumn<T>) => (
-        <td class={format && "number"}>
-            {render
-                ? render(row)
-                : format
-                  ? optional(format, row[key] == null ? null : Number(row[key]))
-                  : text(row[key] ?? "–")}
-        </td>
-    );
-    return (
-        <Panel title={title}>
-            <Problem error={error} />
-            {rows.length > 0 ? (
-                <div class="scroll">
-                    <table>
-                        <thead>
-                            <tr>{columns.map(heading)}</tr>
-                        </thead>
-                        <tbody>
-                            {rows.map((row) => (
-                                <tr>{columns.map((column) => cell(row, column))}</tr>
-                            ))}
-                        </tbody>
-                    </table>
-                </div>
-            ) : (
-                !error && <p class="empty">{data ? empty : "Loading…"}</p>
-            )}
-        </Panel>
-    );
-}
+/** A cell's SQL text, cut off after some lines. */
+export const code = (statement: string | null) => (
+    <code class="statement" title={statement ?? undefined}>
+        {statement ?? "–"}
+    </code>
+);

@@ -3,10 +3,11 @@
 // One statement's result as a grid, a summary, a chart or a plan, and its notices.
 import { DatabaseError, type Result } from "dbaspot";
 import { useMemo, useState } from "preact/hooks";
+import { drawingOf } from "../drawing";
 import { count, isNumeric, spreadsheet, text } from "../format";
 import { BASE_URL, useAction, useSession } from "../session";
 import { Chart } from "./chart";
-import { drawingOf, Graph } from "./graph";
+import { Graph } from "./graph";
 import { Problem } from "./panel";
 import { Plan, planOf } from "./plan";
 import { Summary } from "./summary";
@@ -106,11 +107,17 @@ function ResultChart({ result: { columns, values } }: { result: Result }) {
     if (!lines.length || !values.length)
         return <p class="empty">A chart needs rows with a label, then at least one number.</p>;
     return (
-        <Chart x={values.map((_, at) => at)} labels={values.map((row) => text(row[0]))} lines={lines} format={count} />
+        <Chart
+            x={values.map((_, at) => at)}
+            labels={values.map((row) => text(row[0] ?? "NULL"))}
+            lines={lines}
+            format={count}
+        />
     );
 }
 
-export function ResultView({ result, source }: { result: Result; source?: Source }) {
+/** The result's values are the server's text. */
+export function ResultView({ result, database, source }: { result: Result; database: string; source?: Source }) {
     const [chosen, setChosen] = useState("Graph");
     const drawing = useMemo(() => drawingOf(result), [result]);
     const views = drawing ? ["Graph", "Grid", "Summary", "Chart"] : ["Grid", "Summary", "Chart"];
@@ -147,7 +154,7 @@ export function ResultView({ result, source }: { result: Result; source?: Source
                 {source && values.length < rowCount && command === "SELECT" && <ExportAll source={source} />}
             </div>
             {view === "Graph" && drawing && <Graph drawing={drawing} />}
-            {view === "Summary" && <Summary result={result} />}
+            {view === "Summary" && <Summary result={result} database={database} />}
             {view === "Chart" && <ResultChart result={result} />}
             {view === "Grid" && <Grid result={result} />}
         </section>

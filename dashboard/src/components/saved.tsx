@@ -21,7 +21,8 @@ export function SavedQueries({ script, onOpen }: { script: string; onOpen: (scri
     }
     function save(event: Event) {
         event.preventDefault();
-        replace(name, [[name, script]]);
+        const isTaken = read().some(([other, text]) => other === name && text !== script);
+        if (!isTaken || confirm(`Replace the saved query “${name}”?`)) replace(name, [[name, script]]);
     }
     function open([chosen, text]: Scripts[number]) {
         setName(chosen);

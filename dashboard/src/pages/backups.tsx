@@ -2,67 +2,85 @@
 //
 // Backups, the log archive and standbys, as far as the server knows of them.
 import { type Row, sql } from "dbaspot";
-import { Badge, Table } from "../components/panel";
+import { Badge, wrapped } from "../components/panel";
+import { Table } from "../components/table";
 import { bytes, count, duration } from "../format";
-import { latest, nodeName, useHistory } from "../history";
+import { nodeName } from "../history";
 import { useRows } from "../session";
 
+interface Backup extends Row {
+    node: number | null;
+    succeeded: boolean;
+}
+
+const LAST_ERROR = { key: "last_error", title: "Last error", render: (row: Row) => wrapped(row.last_error) };
+
 export function Backups() {
-    const { current, error } = useHistory(2);
-    const archive = useRows<Row>(sql`SELECT * FROM dbaspot.archive`);
-    const standbys = useRows<Row>(
-        sql`SELECT * FROM dbaspot.replication_slots WHERE slot_name NOT IN ('archive', 'object store')`,
-    );
-    const backups = current.flatMap((history) => {
-        const time = latest(history, "backup_start_time_seconds");
-        const succeeded = latest(history, "backup_success_time_seconds");
-        return time
-            ? {
-                  node: nodeName(history.node),
-                  began: new Date(time * 1000).toLocaleString("en-GB"),
-                  isComplete: (succeeded ?? 0) >= time,
-                  age: succeeded ? Math.max(history.time[0]! - succeeded, 0) : null,
-              }
-            : [];
+    const backups = useRows<Backup>(sql`SELECT * FROM dbaspot.backups ORDER BY finished_at DESC LIMIT 50`, {
+        everyMs: 5000,
     });
+    const archive = useRows<Row>(sql`SELECT * FROM dbaspot.archive`);
+    const upstream = useRows<Row>(sql`SELECT * FROM dbaspot.standby`);
+    const standbys = useRows<Row>(
+        sql`SELECT slot_name, coalesce(state, 'disconnected') AS state, caught_up, last_commit
+            FROM dbaspot.replication_slots WHERE slot_name NOT IN ('archive', 'object store')`,
+    );
     return (
         <>
             <Table
                 title="Latest backups"
-                rows={{ data: current.length ? backups : undefined, error }}
-                empty="The live nodes know of no backup. “dbaspot backup list” shows what is stored."
+                rows={backups}
+                empty="No run of “dbaspot backup” is recorded."
+                needs="pg_monitor"
                 columns={[
-                    { key: "node", title: "Taken from" },
-                    { key: "began", title: "Began" },
+                    { key: "finished_at", title: "Ended" },
+                    { key: "node", title: "Taken from", render: ({ node }) => nodeName(node ?? 0) },
+                    { key: "user_name", title: "User" },
                     {
-                        key: "isComplete",
+                        key: "succeeded",
                         title: "Result",
-                        render: ({ isComplete }) => (
-                            <Badge tone={isComplete ? "good" : "warning"}>
-                                {isComplete ? "succeeded" : "running or failed"}
-                            </Badge>
+                        render: ({ succeeded }) => (
+                            <Badge tone={succeeded ? "good" : "bad"}>{succeeded ? "succeeded" : "failed"}</Badge>
                         ),
                     },
-                    { key: "age", title: "Since the last success", format: duration },
+                    { key: "message", title: "Details", render: ({ message }) => wrapped(message) },
                 ]}
-            />
+            >
+                <small>“dbaspot backup list” shows which backups a destination still holds.</small>
+            </Table>
             <Table
                 title="Log archive"
                 rows={archive}
                 empty="The log is not archived. Point-in-time recovery needs --archive."
+                needs="no_tenant"
                 columns={[
                     { key: "destination", title: "Destination" },
                     { key: "state", title: "State" },
                     { key: "lag_seconds", title: "Lag", format: duration },
                     { key: "segments", title: "Segments", format: count },
                     { key: "retained_bytes", title: "Retained log", format: bytes },
-                    { key: "last_error", title: "Last error" },
+                    LAST_ERROR,
                 ]}
             />
+            {!!upstream.data?.length && (
+                <Table
+                    title="This standby"
+                    rows={upstream}
+                    empty=""
+                    columns={[
+                        { key: "upstream", title: "Follows" },
+                        { key: "state", title: "State" },
+                        { key: "last_commit", title: "Last commit" },
+                        { key: "lag_seconds", title: "Lag", format: duration },
+                        LAST_ERROR,
+                    ]}
+                />
+            )}
             <Table
                 title="Standbys"
                 rows={standbys}
                 empty="No standby follows this server."
+                needs="no_tenant"
                 columns={[
                     { key: "slot_name", title: "Slot" },
                     { key: "state", title: "State" },

@@ -3,8 +3,9 @@
 // The server's object store, its branches, and what this branch has used.
 import { type Row, sql } from "dbaspot";
 import { useState } from "preact/hooks";
-import { Badge, Panel, Problem, Table } from "../components/panel";
-import { bytes, count, duration } from "../format";
+import { Badge, Panel, Problem, Report, wrapped } from "../components/panel";
+import { Table } from "../components/table";
+import { bytes, count, duration, moment } from "../format";
 import { useAction, useRows, useSession } from "../session";
 
 interface Branch extends Row {
@@ -41,7 +42,7 @@ function NewBranch({ branches, create }: { branches: Branch[]; create: (fields: 
                     </select>
                 </label>
                 <label>
-                    As of <input name="at" type="datetime-local" step="1" />
+                    As of, in UTC <input name="at" type="datetime-local" step="1" />
                 </label>
                 <button class="primary">Create branch</button>
             </form>
@@ -64,23 +65,37 @@ export function Branches() {
     }
 
     function create({ name, from, at }: Record<string, string>) {
-        change(() => client.sql`SELECT dbaspot_create_branch(${name}, ${from}, ${at ? new Date(at) : null})`);
+        change(async () => {
+            const [row] = await client.sql<{ at: string }>`
+                SELECT dbaspot_create_branch(${name}, ${from}, ${at ? `${at}Z` : null}) AS at`;
+            return `Created ${name} from ${from} as of ${moment(row!.at)}.`;
+        });
+    }
+
+    /** Reads the state again, since a server may have opened the branch after the list was read. */
+    async function confirmLoss(name: string, question: string) {
+        const [branch] = await client.sql<Branch>`SELECT state FROM dbaspot.branches WHERE name = ${name}`;
+        const warning = branch?.state === "open" ? "\n\nA server is running this branch, and will stop." : "";
+        return confirm(question + warning);
     }
 
     function buttons({ name, parent, state, is_current }: Branch) {
         if (is_current) return <Badge tone="accent">this server</Badge>;
-        function reset() {
-            if (confirm(`Replace all contents of ${name}, and start it again from ${parent}?`))
-                change(() => client.sql`SELECT dbaspot_reset_branch(${name})`);
+        async function reset() {
+            if (!(await confirmLoss(name, `Replace all contents of ${name}, and start it again from ${parent}?`)))
+                return;
+            await client.sql`SELECT dbaspot_reset_branch(${name})`;
+            return `Reset ${name}.`;
         }
-        function drop() {
-            if (confirm(`Drop ${name} with all its contents?`))
-                change(() => client.sql`SELECT dbaspot_drop_branch(${name})`);
+        async function drop() {
+            if (!(await confirmLoss(name, `Drop ${name} with all its contents?`))) return;
+            await client.sql`SELECT dbaspot_drop_branch(${name})`;
+            return `Dropped ${name}.`;
         }
         return (
             <>
-                {parent && state !== "replaced" && <button onClick={reset}>Reset</button>}{" "}
-                <button onClick={drop}>Drop</button>
+                {parent && state !== "replaced" && <button onClick={() => change(reset)}>Reset</button>}{" "}
+                <button onClick={() => change(drop)}>Drop</button>
             </>
         );
     }
@@ -91,6 +106,7 @@ export function Branches() {
                 title="Object store"
                 rows={store}
                 empty="This server keeps its data on its own disk. Branches need --object-store."
+                needs="pg_monitor"
                 columns={[
                     { key: "location", title: "Location" },
                     { key: "commit_to", title: "Commits to" },
@@ -98,7 +114,7 @@ export function Branches() {
                     { key: "stored_bytes", title: "Stored", format: bytes },
                     { key: "local_bytes", title: "Not uploaded", format: bytes },
                     { key: "cache_bytes", title: "Cached", format: bytes },
-                    { key: "error", title: "Error" },
+                    { key: "error", title: "Error", render: ({ error }) => wrapped(error) },
                 ]}
             />
             {store.data?.length ? (
@@ -107,16 +123,18 @@ export function Branches() {
                         title="Branches"
                         rows={branches}
                         empty=""
+                        identify={({ name }) => name}
                         columns={[
                             { key: "name", title: "Name" },
                             { key: "parent", title: "Parent" },
                             { key: "state", title: "State" },
                             { key: "history_from", title: "History from" },
                             { key: "last_commit", title: "Last commit" },
-                            { key: "is_current", title: "Actions", render: buttons },
+                            { key: "is_current", title: "Actions", render: buttons, isAction: true },
                         ]}
                     />
                     <Problem error={action.error} />
+                    <Report text={action.report} />
                     <NewBranch branches={branches.data ?? []} create={create} />
                     <Table
                         title="Use by day"

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The SQL console with its schema browser and saved queries.
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { Panel, Problem } from "../components/panel";
 import { SavedQueries } from "../components/saved";
 import { Workbench } from "../components/workbench";
 import { useRelations } from "../relations";
+import { useRuns } from "../runs";
 import { linkTo, useScript, useSession } from "../session";
 
 export function Console() {
@@ -14,6 +15,8 @@ export function Console() {
     const [filter, setFilter] = useState("");
     const [revision, setRevision] = useState(0);
     const { data, error } = useRelations(revision);
+    const outcome = useRuns().latest.Console?.outcome;
+    useEffect(() => outcome && setRevision(revision + 1), [outcome]);
     const shown = data?.filter(({ path }) => path.toLowerCase().includes(filter.toLowerCase()));
 
     return (
@@ -48,10 +51,10 @@ export function Console() {
                 </Panel>
             </div>
             <Workbench
+                name="Console"
                 database={database}
                 value={script}
                 onChange={setScript}
-                onResults={() => setRevision(revision + 1)}
                 schema={Object.fromEntries((data ?? []).map(({ path, columns }) => [path, columns]))}
             />
         </div>

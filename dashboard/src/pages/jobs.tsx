@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The background jobs of the connected node, and statements that report their progress.
+// Statements that report their progress, scheduled jobs, and the background jobs of the connected node.
 import { type Row, sql } from "dbaspot";
-import { Badge, Table, wrapped } from "../components/panel";
+import { Badge, wrapped } from "../components/panel";
+import { Table } from "../components/table";
 import { count, duration, moment } from "../format";
 import { OWN_MARK, useRows } from "../session";
+import { Schedules } from "./schedules";
 
 interface Job extends Row {
     name: string;
     description: string;
     state: string;
-    last_run: string | null;
     last_error: string | null;
     last_error_time: string | null;
 }
@@ -19,7 +20,7 @@ export function Jobs() {
     const jobs = useRows<Job>(sql`SELECT * FROM dbaspot.jobs ORDER BY state = 'stopped', name`, {
         consistency: "eventual",
     });
-    const running = useRows<Row & { started: string; progress: number }>(
+    const running = useRows<Row & { progress: number }>(
         sql`SELECT * FROM dbaspot.running WHERE progress IS NOT NULL AND strpos(query, ${OWN_MARK}) = 0 ORDER BY started`,
     );
     return (
@@ -28,17 +29,20 @@ export function Jobs() {
                 title="Statements in progress"
                 rows={running}
                 empty="No statement reports progress."
+                needsForAll="pg_read_all_stats"
                 columns={[
                     { key: "pid", title: "Session" },
                     { key: "query", title: "Statement", render: ({ query }) => wrapped(query) },
-                    { key: "started", title: "Started", render: ({ started }) => moment(started) },
+                    { key: "started", title: "Started" },
                     { key: "progress", title: "Progress", render: ({ progress }) => <progress value={progress} /> },
                 ]}
             />
+            <Schedules />
             <Table
                 title="Background jobs of this node"
                 rows={jobs}
-                empty="Jobs are shown to the role pg_monitor."
+                empty="This node has no jobs."
+                needs="pg_read_all_stats"
                 columns={[
                     {
                         key: "name",
@@ -61,7 +65,7 @@ export function Jobs() {
                             ),
                     },
                     { key: "runs", title: "Runs", format: count },
-                    { key: "last_run", title: "Last run", render: ({ last_run }) => moment(last_run) },
+                    { key: "last_run", title: "Last run" },
                     { key: "last_seconds", title: "Took", format: duration },
                     { key: "failures", title: "Failures", format: count },
                     {

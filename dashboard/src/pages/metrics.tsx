@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A chart for each of the main metrics, with a line for each node.
-import { Problem } from "../components/panel";
+import { NotPermitted, Problem } from "../components/panel";
 import { bytes, count, duration, percent } from "../format";
 import { HistoryChart, useHistory } from "../history";
+import { useLacking } from "../privileges";
 import { useStored } from "../session";
 
 const RANGES = { "5 minutes": 300, "1 hour": 3600, "24 hours": 86400 };
@@ -31,7 +32,7 @@ function Charts({ seconds, node }: { seconds: number; node?: number }) {
             <Problem error={error} />
             <div class="charts">
                 {CHARTS.map(([title, metric, format]) => (
-                    <HistoryChart {...{ title, metric, format, seconds }} nodes={nodes} />
+                    <HistoryChart {...{ title, metric, format, seconds, error }} nodes={nodes} />
                 ))}
             </div>
         </>
@@ -43,6 +44,8 @@ export const Metrics = () => <MetricCharts />;
 /** For one node, or for all. */
 export function MetricCharts({ node }: { node?: number }) {
     const [seconds, setSeconds] = useStored("range", 300);
+    const lacking = useLacking("pg_monitor");
+    if (lacking) return <NotPermitted lacking={lacking} />;
     return (
         <>
             <div class="bar">

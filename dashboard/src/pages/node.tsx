@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One node: its state, its charts and its events.
+import { sql } from "dbaspot";
 import { Panel, Problem } from "../components/panel";
 import { useHistory } from "../history";
 import { EventTable } from "./events";
@@ -18,7 +19,7 @@ export function NodePage({ id }: { id: string }) {
                 <NodeCard node={node} history={current.find((history) => node.live && history.node === node.id)} />
             </Panel>
             <MetricCharts node={node.id} />
-            {node.id > 0 && <EventTable node={node.id} />}
+            <EventTable where={node.id ? sql`node = ${node.id}` : sql`true`} />
         </>
     );
 }

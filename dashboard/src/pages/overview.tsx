@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Health and topology. The nodes, sets and problems are read from the connected node, which works without a quorum.
-import { sql } from "dbaspot";
-import { Badge, Panel, Problem, Table, Tile, wrapped } from "../components/panel";
+import { sql, type Statement } from "dbaspot";
+import { Badge, isUnreachable, NotPermitted, Panel, Problem, Tile, wrapped } from "../components/panel";
+import { Table } from "../components/table";
 import { bytes, count, duration, optional, percent } from "../format";
 import { type History, HistoryChart, latest, nodeColor, nodeName, useHistory } from "../history";
+import { useLacking } from "../privileges";
 import { linkTo, useRows } from "../session";
 
 const SECONDS = 300;
@@ -38,12 +40,49 @@ interface ShardSet {
 
 const SINGLE: Node = { id: 0, address: location.host, role: "single", live: true };
 
-function health(nodes: Node[], faults: Fault[]): [tone: string, label: string] {
-    const voters = nodes.filter(({ role }) => role !== "learner");
-    if (voters.filter(({ live }) => live).length * 2 <= voters.length) return ["bad", "No quorum"];
-    if (!nodes.some((node) => node === SINGLE || (node.live && node.role === "leader"))) return ["bad", "No leader"];
-    if (faults.some(({ severity }) => severity === "critical")) return ["bad", "Critical"];
-    return nodes.every(({ live }) => live) && faults.length === 0 ? ["good", "Healthy"] : ["warning", "Degraded"];
+/** By the status in dbaspot.health. */
+const VERDICTS: Record<string, [tone: string, label: string]> = {
+    healthy: ["good", "Healthy"],
+    degraded: ["warning", "Degraded"],
+    critical: ["bad", "Critical"],
+};
+
+function Status() {
+    const { data, error } = useRows<{ status: string }>(sql`SELECT status FROM dbaspot.health`, {
+        consistency: "eventual",
+    });
+    if (error) return <Tile title="Status" value={isUnreachable(error) ? "Unreachable" : "Unavailable"} tone="bad" />;
+    if (data?.length === 0) return <Tile title="Status" value="Not permitted" />;
+    const [tone, label] = VERDICTS[data?.[0]?.status ?? ""] ?? ["", "–"];
+    return <Tile title="Status" value={label} tone={tone} />;
+}
+
+/** Without `empty`, it is shown only if there is a problem. */
+export function ProblemTable({ title, where, empty }: { title: string; where: Statement; empty?: string }) {
+    const faults = useRows<Fault>(
+        sql`SELECT severity, concat_ws(': ', message, detail) AS message, advice FROM dbaspot.problems WHERE ${where}`,
+        { consistency: "eventual" },
+    );
+    if (!empty && !faults.data?.length) return null;
+    return (
+        <Table
+            title={title}
+            rows={faults}
+            empty={empty ?? ""}
+            needs="no_tenant"
+            columns={[
+                {
+                    key: "severity",
+                    title: "Severity",
+                    render: ({ severity }) => (
+                        <Badge tone={severity === "critical" ? "bad" : "warning"}>{severity}</Badge>
+                    ),
+                },
+                { key: "message", title: "Problem", render: ({ message }) => wrapped(message) },
+                { key: "advice", title: "What to do", render: ({ advice }) => wrapped(advice) },
+            ]}
+        />
+    );
 }
 
 export function NodeCard({ node, history }: { node: Node; history?: History }) {
@@ -92,10 +131,6 @@ export function useNodes() {
 
 export function Overview() {
     const { members, nodes } = useNodes();
-    const faults = useRows<Fault>(
-        sql`SELECT severity, concat_ws(': ', message, detail) AS message, advice FROM dbaspot.problems`,
-        { consistency: "eventual" },
-    );
     const sets = useRows<ShardSet>(
         sql`SELECT id::int, state, leader::int, array_to_string(replicas, ', ') AS replicas,
                    array_to_string(healthy_replicas, ', ') AS healthy, lag::float8
@@ -103,12 +138,8 @@ export function Overview() {
         { consistency: "eventual" },
     );
     const { current, all, error } = useHistory(SECONDS);
-    const [tone, label] = members.error
-        ? ["bad", "Unreachable"]
-        : members.data
-          ? health(nodes, faults.data ?? [])
-          : ["", "–"];
-    const chart = { nodes: all, seconds: SECONDS };
+    const lacking = useLacking("pg_monitor");
+    const chart = { nodes: all, seconds: SECONDS, error };
 
     function combined(metric: string, combine = (a: number, b: number) => a + b) {
         const values = current.flatMap((history) => latest(history, metric) ?? []);
@@ -118,7 +149,7 @@ export function Overview() {
     return (
         <>
             <div class="tiles">
-                <Tile title="Status" value={label} tone={tone} />
+                <Status />
                 <Tile
                     title="Live nodes"
                     value={
@@ -130,25 +161,8 @@ export function Overview() {
                 <Tile title="Queries per second" value={optional(count, combined("queries"))} />
                 <Tile title="Highest p99 latency" value={optional(duration, combined("p99_seconds", Math.max))} />
             </div>
-            <Problem error={members.error ? undefined : error} />
-            {!!faults.data?.length && (
-                <Table
-                    title="Problems"
-                    rows={faults}
-                    empty=""
-                    columns={[
-                        {
-                            key: "severity",
-                            title: "Severity",
-                            render: ({ severity }) => (
-                                <Badge tone={severity === "critical" ? "bad" : "warning"}>{severity}</Badge>
-                            ),
-                        },
-                        { key: "message", title: "Problem", render: ({ message }) => wrapped(message) },
-                        { key: "advice", title: "What to do", render: ({ advice }) => wrapped(advice) },
-                    ]}
-                />
-            )}
+            <Problem error={members.error || lacking ? undefined : error} />
+            <ProblemTable title="Problems" where={sql`true`} />
             {[...new Set(nodes.map(({ region }) => region))].map((region) => (
                 <Panel title={region ? `Region ${region}` : "Nodes"}>
                     <div class="nodes">
@@ -178,10 +192,16 @@ export function Overview() {
                     ]}
                 />
             )}
-            <div class="charts">
-                <HistoryChart title="Queries per second" metric="queries" format={count} {...chart} />
-                <HistoryChart title="Latency, p99" metric="p99_seconds" format={duration} {...chart} />
-            </div>
+            {lacking ? (
+                <Panel title="Throughput, latency and resources">
+                    <NotPermitted lacking={lacking} />
+                </Panel>
+            ) : (
+                <div class="charts">
+                    <HistoryChart title="Queries per second" metric="queries" format={count} {...chart} />
+                    <HistoryChart title="Latency, p99" metric="p99_seconds" format={duration} {...chart} />
+                </div>
+            )}
         </>
     );
 }

@@ -2,8 +2,9 @@
 //
 // Roles, and what applies to one in the chosen database: row policies, privileges and attributes.
 import { type Row, sql } from "dbaspot";
-import { Badge, Table, wrapped } from "../components/panel";
-import { linkTo, useRows, useSession } from "../session";
+import { Badge, wrapped } from "../components/panel";
+import { Table } from "../components/table";
+import { linkTo, useRows } from "../session";
 
 interface Role extends Row {
     name: string;
@@ -22,7 +23,7 @@ function Policies({ role }: { role: string }) {
             FROM pg_policies JOIN pg_namespace n ON nspname = schemaname
               JOIN pg_class c ON relnamespace = n.oid AND relname = tablename
             WHERE ${role ? applies : sql`true`} ORDER BY 1, 2`,
-        { database: useSession().database, everyMs: EVERY_MS },
+        { everyMs: EVERY_MS },
     );
     return (
         <Table
@@ -51,16 +52,26 @@ function Policies({ role }: { role: string }) {
 }
 
 function Access({ role }: { role: string }) {
-    const options = { database: useSession().database, everyMs: EVERY_MS };
+    const options = { everyMs: EVERY_MS };
+    // A privilege on the table, or else on some of its columns, as GRANT writes it.
+    const held = sql`CASE WHEN has_table_privilege(r.oid, c.oid, privilege) THEN privilege
+        ELSE privilege || ' (' ||
+          (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
+           WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped
+             AND has_column_privilege(r.oid, c.oid, attnum, for_columns)) || ')' END`;
     const privileges = useRows<Row>(
-        sql`SELECT c.oid::regclass::text AS name, string_agg(privilege, ', ' ORDER BY place) AS privileges,
-              CASE WHEN NOT relrowsecurity THEN 'off' WHEN rolsuper OR rolbypassrls
-                OR (pg_has_role(r.oid, relowner, 'USAGE') AND NOT relforcerowsecurity) THEN 'bypassed' ELSE 'applied' END AS policies
-            FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, pg_roles r,
-              unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE', 'TRUNCATE']) WITH ORDINALITY p (privilege, place)
-            WHERE rolname = ${role} AND relkind IN ('r', 'p', 'v', 'm', 'f') AND c.oid >= 16384 AND nspname !~ '^pg_'
-              AND has_table_privilege(r.oid, c.oid, privilege)
-            GROUP BY 1, 3 ORDER BY 1 LIMIT 1000`,
+        sql`SELECT name, string_agg(held, ', ' ORDER BY place) AS privileges, nspname, usable, policies
+            FROM (SELECT c.oid::regclass::text AS name, ${held} AS held, place, nspname,
+                    has_schema_privilege(r.oid, n.oid, 'USAGE') AS usable,
+                    CASE WHEN NOT relrowsecurity THEN 'off' WHEN rolsuper OR rolbypassrls
+                      OR (pg_has_role(r.oid, relowner, 'USAGE') AND NOT relforcerowsecurity) THEN 'bypassed'
+                      ELSE 'applied' END AS policies
+                  FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, pg_roles r,
+                    unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'REFERENCES', 'DELETE', 'TRUNCATE', 'TRIGGER'],
+                      ARRAY['SELECT', 'INSERT', 'UPDATE', 'REFERENCES']) WITH ORDINALITY p (privilege, for_columns, place)
+                  WHERE rolname = ${role} AND relkind IN ('r', 'p', 'v', 'm', 'f') AND c.oid >= 16384
+                    AND nspname !~ '^pg_') each
+            WHERE held IS NOT NULL GROUP BY name, nspname, usable, policies ORDER BY name LIMIT 1000`,
         options,
     );
     const attributes = useRows<Row>(
@@ -75,7 +86,13 @@ function Access({ role }: { role: string }) {
                 empty="None in this database."
                 columns={[
                     { key: "name", title: "Table" },
-                    { key: "privileges", title: "Privileges" },
+                    { key: "privileges", title: "Privileges", render: (row) => wrapped(row.privileges) },
+                    {
+                        key: "usable",
+                        title: "Schema",
+                        render: ({ usable, nspname }) =>
+                            usable ? "USAGE" : <Badge tone="bad">no USAGE on {nspname}, so no access</Badge>,
+                    },
                     { key: "policies", title: "Row policies" },
                 ]}
             />

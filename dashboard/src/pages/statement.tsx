@@ -4,11 +4,45 @@
 import { type Row, sql } from "dbaspot";
 import { useEffect, useState } from "preact/hooks";
 import { Chart } from "../components/chart";
-import { Panel, Problem, Table, Tile } from "../components/panel";
-import { count, duration, percent } from "../format";
-import { openInConsole, useRows, useSession } from "../session";
+import { code, NotPermitted, Panel, Problem, Tile } from "../components/panel";
+import { Table } from "../components/table";
+import { bytes, count, duration, percent } from "../format";
+import { useLacking } from "../privileges";
+import { linkTo, openInConsole, useRows, useSession } from "../session";
 
 const SAMPLES_MAX = 150;
+export const SPILLED_BYTES = sql`temp_blks_written * 8192`;
+
+export const statementLink = ({ query, queryid }: { query: string | null; queryid: bigint | null }) =>
+    queryid === null ? code(query) : <a href={linkTo("statement", queryid)}>{code(query)}</a>;
+
+/** The hints that settings of databases and roles attach to one statement, or to any. */
+export function AttachedHints({ id }: { id?: string }) {
+    const hints = useRows<Row & { query: string | null; queryid: bigint | null }>(
+        sql`SELECT part[1] AS fingerprint, part[2] AS hints, coalesce(datname, 'all') AS database,
+              coalesce(rolname, 'all') AS role, queryid, query
+            FROM pg_db_role_setting CROSS JOIN unnest(setconfig) setting
+              CROSS JOIN regexp_match(setting, '^pg_hint_plan[.]query_([0-9a-f]+)=(.*)') part
+              LEFT JOIN pg_database d ON d.oid = setdatabase LEFT JOIN pg_roles r ON r.oid = setrole
+              LEFT JOIN (SELECT queryid, min(query) AS query FROM pg_stat_statements GROUP BY 1) s ON to_hex(queryid) = part[1]
+            WHERE part IS NOT NULL AND ${id ? sql`queryid::text = ${id}` : sql`true`} ORDER BY 1, 3, 4`,
+        { everyMs: 10_000 },
+    );
+    return (
+        <Table
+            title="Attached hints"
+            rows={hints}
+            empty="No database or role has a setting pg_hint_plan.query_… that applies."
+            columns={[
+                { key: "fingerprint", title: "Fingerprint" },
+                { key: "query", title: "Statement", render: statementLink },
+                { key: "hints", title: "Hints", render: (row) => code(row.hints as string) },
+                { key: "database", title: "Database" },
+                { key: "role", title: "Role" },
+            ]}
+        />
+    );
+}
 
 interface Use extends Row {
     query: string;
@@ -55,10 +89,12 @@ function Rates({ samples }: { samples: Sample[] }) {
 
 export function StatementPage({ id }: { id: string }) {
     const { user } = useSession();
+    const lacking = useLacking("pg_read_all_stats");
     const uses = useRows<Use>(sql`
         SELECT query, pg_get_userbyid(userid) AS role, datname, calls::float8, rows::float8 / nullif(calls, 0) AS rows,
           total_exec_time / 1000 AS total, min_exec_time / 1000 AS min, mean_exec_time / 1000 AS mean, max_exec_time / 1000 AS max,
-          total_exec_time / nullif((SELECT sum(total_exec_time) FROM pg_stat_statements), 0) AS share
+          total_exec_time / nullif((SELECT sum(total_exec_time) FROM pg_stat_statements), 0) AS share,
+          ${SPILLED_BYTES} AS spilled
         FROM pg_stat_statements LEFT JOIN pg_database d ON d.oid = dbid WHERE queryid::text = ${id} ORDER BY total DESC`);
     const [samples, setSamples] = useState<Sample[]>([]);
     const sum = (key: "calls" | "total" | "share") => (uses.data ?? []).reduce((all, use) => all + use[key], 0);
@@ -68,8 +104,13 @@ export function StatementPage({ id }: { id: string }) {
     }, [uses.data]);
 
     const query = uses.data?.[0]?.query;
+    if (!uses.data) return <Problem error={uses.error} />;
     if (query === undefined)
-        return uses.data ? <p class="empty">The statistics have no such statement.</p> : <Problem error={uses.error} />;
+        return lacking ? (
+            <NotPermitted lacking={lacking} />
+        ) : (
+            <p class="empty">The statistics have no such statement.</p>
+        );
     return (
         <>
             <Panel title="Text">
@@ -98,8 +139,10 @@ export function StatementPage({ id }: { id: string }) {
                     { key: "mean", title: "Mean", format: duration },
                     { key: "max", title: "Longest", format: duration },
                     { key: "rows", title: "Rows per call", format: count },
+                    { key: "spilled", title: "Spilled", format: bytes },
                 ]}
             />
+            <AttachedHints id={id} />
         </>
     );
 }

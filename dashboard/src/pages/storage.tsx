@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The chosen database's tables by storage tier, and its shards with their moves.
+// The chosen database's tables with their sizes and storage tiers, and its shards with their moves.
 import { type Row, sql } from "dbaspot";
 import { COLORS } from "../components/chart";
-import { Badge, Table } from "../components/panel";
+import { Badge } from "../components/panel";
+import { Table } from "../components/table";
 import { bytes, count } from "../format";
-import { useRows, useSession } from "../session";
+import { useRows } from "../session";
 
 const TIERS = [
     ["memory", "Memory"],
@@ -48,42 +49,47 @@ function state({ state, copied_rows, rows }: Shard) {
 }
 
 export function Storage() {
-    const options = { database: useSession().database, everyMs: 4000 };
+    const options = { everyMs: 4000 };
     const sums = TIERS.map(
         ([tier]) => sql`sum(bytes) FILTER (WHERE tier = ${tier})::float8 AS ${sql.identifier(tier)}`,
     );
     const tables = useRows<Row>(
-        sql`
-    SELECT table_schema || '.' || table_name AS name, sum(bytes)::float8 AS total, ${sql.join(sums)}
-    FROM dbaspot.tiers WHERE (table_schema, table_name) NOT IN (SELECT schema_name, table_name FROM dbaspot.shards)
-    GROUP BY 1 ORDER BY total DESC LIMIT 1000`,
+        sql`SELECT table_schema || '.' || table_name AS name, *
+            FROM dbaspot.table_sizes LEFT JOIN (SELECT table_schema, table_name, ${sql.join(sums)} FROM dbaspot.tiers GROUP BY 1, 2) t
+              USING (table_schema, table_name)
+            ORDER BY total_bytes DESC, name LIMIT 1000`,
         options,
     );
+    const columns = sql`shard, leader::int, replicas::int[], rows, bytes, state, copied_rows`;
     const shards = useRows<Shard>(
-        sql`
-    SELECT schema_name || '.' || table_name AS name, shard, leader::int, replicas::int[], rows, bytes, state, copied_rows
-    FROM dbaspot.shards ORDER BY state = 'ready', name, shard LIMIT 1000`,
+        sql`SELECT * FROM (
+              SELECT schema_name || '.' || table_name AS name, NULL::name AS index_name, ${columns} FROM dbaspot.shards
+              UNION ALL SELECT schema_name || '.' || table_name, index_name, ${columns} FROM dbaspot.index_shards) s
+            ORDER BY state = 'ready', name, index_name NULLS FIRST, shard LIMIT 1000`,
         options,
     );
     return (
         <>
             <Table
-                title="Tables by tier"
+                title="Tables"
                 rows={tables}
-                empty="No unsharded table of this database holds rows."
+                empty="This database has no tables."
                 columns={[
                     { key: "name", title: "Table" },
+                    { key: "total_bytes", title: "Total", format: bytes },
+                    { key: "index_bytes", title: "Indexes", format: bytes },
+                    { key: "table_bytes", title: "Data", format: bytes },
                     ...TIERS.map(([key, title]) => ({ key, title, format: bytes })),
-                    { key: "total", title: "Total", format: bytes },
-                    { key: "files", title: "Share", render: tierBar },
+                    { key: "files", title: "Data by tier", render: tierBar },
                 ]}
             />
             <Table
                 title="Shards"
                 rows={shards}
-                empty="This database has no sharded tables."
+                empty="This database has no sharded table that you may read."
                 columns={[
                     { key: "name", title: "Table" },
+                    { key: "index_name", title: "Index" },
                     { key: "shard", title: "Shard" },
                     { key: "leader", title: "Nodes", render: replicas },
                     { key: "rows", title: "Rows", format: count },

@@ -2,12 +2,14 @@
 //
 // Logical replication in both directions, and the sync state of multi-writer tables.
 import { type Row, sql } from "dbaspot";
-import { Table } from "../components/panel";
+import { Table } from "../components/table";
 import { bytes, count } from "../format";
 import { useRows } from "../session";
 
 export function Streams() {
-    const slots = useRows<Row>(sql`SELECT * FROM pg_replication_slots WHERE slot_type = 'logical' ORDER BY 1`);
+    const slots = useRows<Row>(
+        sql`SELECT * FROM pg_replication_slots WHERE slot_type = 'logical' AND database = current_database() ORDER BY 1`,
+    );
     const subscriptions = useRows<Row>(sql`SELECT * FROM dbaspot.subscriptions ORDER BY name`);
     const edge = useRows<Row>(sql`SELECT * FROM dbaspot.edge`);
     const sites = useRows<Row>(sql`SELECT * FROM dbaspot.sites ORDER BY last_contact LIMIT 200`);
@@ -20,10 +22,9 @@ export function Streams() {
             <Table
                 title="Logical slots"
                 rows={slots}
-                empty="No consumer has a slot."
+                empty="No consumer has a slot in this database."
                 columns={[
                     { key: "slot_name", title: "Slot" },
-                    { key: "database", title: "Database" },
                     { key: "active", title: "Active" },
                     { key: "wal_status", title: "State" },
                     { key: "safe_wal_size", title: "Room left", format: bytes },
@@ -33,6 +34,7 @@ export function Streams() {
                 title="Subscriptions"
                 rows={subscriptions}
                 empty="This database has no subscription."
+                needs="no_tenant"
                 columns={[
                     { key: "name", title: "Name" },
                     { key: "last_received", title: "Last message" },
@@ -44,6 +46,7 @@ export function Streams() {
                 title="Link to the centre"
                 rows={edge}
                 empty="This server is not an edge."
+                needs="no_tenant"
                 columns={[
                     { key: "state", title: "State" },
                     { key: "synced_at", title: "Synced at" },
@@ -57,6 +60,7 @@ export function Streams() {
                 title="Sites"
                 rows={sites}
                 empty="No other site has synced recently."
+                needs="no_tenant"
                 columns={[
                     { key: "name", title: "Name" },
                     { key: "role_name", title: "Role" },

@@ -3,29 +3,35 @@
 // Browsing a table's rows, and editing them if it has a primary key.
 import { sql } from "dbaspot";
 import { useState } from "preact/hooks";
-import { Panel, Problem } from "../components/panel";
-import { type Cells, RowForm } from "../components/row-form";
+import { Panel, Problem, Report } from "../components/panel";
+import { RowForm, type StoredRow } from "../components/row-form";
 import { type Relation, useRelations } from "../relations";
-import { linkTo, useRows, useSession } from "../session";
+import { linkTo, useRows } from "../session";
 
 const PAGE_ROWS = 50;
 const REFRESH_MS = 60_000;
 
 function Rows({ relation }: { relation: Relation }) {
-    const { schema, table, name, columns, types, keys } = relation;
+    const { schema, table, name, columns, types, keys, hasChildren } = relation;
     const [{ offset, search }, setView] = useState({ offset: 0, search: "" });
     const [revision, setRevision] = useState(0);
-    const [editing, setEditing] = useState<{ row?: Cells }>();
-    const cells = sql`ARRAY[${sql.join(columns.map((column) => sql`${sql.identifier("t", column)}::text`))}]`;
-    const { data, error } = useRows<{ cells: Cells }>(
-        sql`SELECT ${cells} AS cells FROM ${sql.identifier(schema, table)} t
-            ${search ? sql`WHERE strpos(lower(array_to_string(${cells}, ' ')), lower(${search})) > 0` : sql``}
-            ${keys ? sql`ORDER BY ${sql.join(keys.map((key) => sql.identifier("t", key)))}` : sql``}
+    const [editing, setEditing] = useState<{ row?: StoredRow }>();
+    const [report, setReport] = useState<string>();
+    const cells = sql.join(columns.map((column) => sql.identifier("t", column)));
+    const searched = sql.join(columns.map((column) => sql`concat(${sql.identifier("t", column)})`));
+    const holder = hasChildren ? sql`t.tableoid` : sql`NULL`;
+    const order = [...(keys ?? []).map((key) => sql.identifier("t", key)), ...(hasChildren ? [holder] : [])];
+    const { values, error } = useRows(
+        sql`SELECT ${holder}, ${cells} FROM ${sql.identifier(schema, table)} t
+            ${search ? sql`WHERE strpos(lower(array_to_string(ARRAY[${searched}], ' ')), lower(${search})) > 0` : sql``}
+            ${keys ? sql`ORDER BY ${sql.join(order)}` : sql``}
             LIMIT ${PAGE_ROWS + 1} OFFSET ${offset}`,
-        { database: useSession().database, revision, everyMs: REFRESH_MS },
+        { values: "text", revision, everyMs: REFRESH_MS },
     );
+    const data = values?.map(([table, ...cells]) => ({ table, cells }) as StoredRow);
     const turn = (rows: number) => setView({ search, offset: offset + rows });
-    function close() {
+    function close(happened?: string) {
+        setReport(happened);
         setEditing(undefined);
         setRevision(revision + 1);
     }
@@ -52,6 +58,7 @@ function Rows({ relation }: { relation: Relation }) {
             </div>
             {!keys && <small>Without a primary key, rows have no order and cannot be edited here.</small>}
             <Problem error={error} />
+            <Report text={report} />
             <div class="scroll result clipped">
                 <table>
                     <thead>
@@ -66,14 +73,14 @@ function Rows({ relation }: { relation: Relation }) {
                         </tr>
                     </thead>
                     <tbody>
-                        {data?.slice(0, PAGE_ROWS).map(({ cells }) => (
+                        {data?.slice(0, PAGE_ROWS).map((row) => (
                             <tr>
                                 {keys && (
                                     <td class="action">
-                                        <button onClick={() => setEditing({ row: cells })}>Edit</button>
+                                        <button onClick={() => setEditing({ row })}>Edit</button>
                                     </td>
                                 )}
-                                {cells.map((cell) => (
+                                {row.cells.map((cell) => (
                                     <td>{cell ?? <i>NULL</i>}</td>
                                 ))}
                             </tr>

@@ -7,10 +7,20 @@ import { useEffect, useState } from "preact/hooks";
 import { Panel, Problem } from "../components/panel";
 import { Grid } from "../components/result";
 import { Workbench } from "../components/workbench";
-import { BASE_URL, useAction, useRows, useSession } from "../session";
+import { useRuns } from "../runs";
+import { BASE_URL, CONNECTABLE_DATABASES, useAction, useRows, useSession, useStored } from "../session";
 import { LESSONS } from "./lessons";
 
 const PREFIX = "dbaspot_sandbox_";
+const EDITORS = "Tutorial";
+
+interface Progress {
+    step: number;
+    edits: Record<number, string>;
+    done: number[];
+}
+
+const progressKey = (database: string) => `progress in ${database}`;
 
 function LiveResult({ database, query }: { database: string; query: string }) {
     const { token } = useSession();
@@ -25,9 +35,14 @@ function LiveResult({ database, query }: { database: string; query: string }) {
 }
 
 function Lessons({ database, onDelete }: { database: string; onDelete: () => void }) {
-    const [step, setStep] = useState(0);
-    const [edits, setEdits] = useState<Record<number, string>>({});
-    const [done, setDone] = useState<number[]>([]);
+    const [progress, setProgress] = useStored<Progress>(progressKey(database), { step: 0, edits: {}, done: [] });
+    const { step, edits, done } = progress;
+    const setStep = (next: number) => setProgress({ ...progress, step: next });
+    const editor = `${EDITORS} ${step}`;
+    const outcome = useRuns().latest[editor]?.outcome;
+    useEffect(() => {
+        if (outcome && !outcome.error && !done.includes(step)) setProgress({ ...progress, done: [...done, step] });
+    }, [outcome]);
     const { title, text, script, watch } = LESSONS[step]!;
     return (
         <div class="split">
@@ -54,10 +69,10 @@ function Lessons({ database, onDelete }: { database: string; onDelete: () => voi
                 </Panel>
                 <Workbench
                     key={step}
+                    name={editor}
                     database={database}
                     value={edits[step] ?? script}
-                    onChange={(value) => setEdits({ ...edits, [step]: value })}
-                    onResults={() => setDone([...done, step])}
+                    onChange={(value) => setProgress({ ...progress, edits: { ...edits, [step]: value } })}
                 />
             </div>
         </div>
@@ -65,7 +80,8 @@ function Lessons({ database, onDelete }: { database: string; onDelete: () => voi
 }
 
 export function Tutorial() {
-    const { client } = useSession();
+    const { client, database, choose } = useSession();
+    const runs = useRuns();
     const action = useAction();
     const [revision, setRevision] = useState(0);
     const { data, error } = useRows<{ name: string; present: boolean }>(
@@ -79,11 +95,24 @@ export function Tutorial() {
     const name = sql.identifier(sandbox?.name ?? "");
     const change = (start: () => Promise<unknown>) => action.run(() => start().then(() => setRevision(revision + 1)));
 
+    /** A session cannot drop its own database, so another is chosen if the sandbox is. */
+    async function drop(dropped: string) {
+        const all = await client.query<{ name: string }>(CONNECTABLE_DATABASES);
+        const other = database === dropped ? all.rows.find(({ name }) => name !== dropped)?.name : database;
+        runs.discard(EDITORS);
+        await client.query(sql`DROP DATABASE ${name}`, { database: other });
+        sessionStorage.removeItem(progressKey(dropped));
+        if (other && other !== database) choose(other);
+    }
+    function remove() {
+        if (confirm(`Delete the database ${sandbox!.name} with all its tables?`)) change(() => drop(sandbox!.name));
+    }
+
     return (
         <>
             <Problem error={action.error ?? error} />
             {sandbox?.present && !action.isRunning ? (
-                <Lessons database={sandbox.name} onDelete={() => change(() => client.sql`DROP DATABASE ${name}`)} />
+                <Lessons database={sandbox.name} onDelete={remove} />
             ) : (
                 <Panel title="Try dbaspot in five minutes">
                     <p>The steps run in a new database, which you delete at the end. Your role needs CREATEDB.</p>
