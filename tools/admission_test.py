@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that tools/admission.py admits a further test only while the cores are idle."""
+"""Checks that tools/admission.py mixes the kinds of tests, and adds more while cores are idle."""
 
 import itertools
 import sys
@@ -12,6 +12,12 @@ sys.dont_write_bytecode = True
 from admission import Admission
 
 PATIENCE_SECONDS = 60
+
+
+def filled(admission, others, clusters=0):
+    for test in range(others + clusters):
+        admission.add(test, test >= others, (0, test))
+    return admission
 
 
 def ask(admission):
@@ -34,7 +40,7 @@ def check_busy_cores():
             sampled.set()
         return 0.0
 
-    admission = Admission(2, never_idle)
+    admission = filled(Admission(2, never_idle), 3)
     with admission.turn():
         with admission.turn():
             third = ask(admission)
@@ -44,10 +50,18 @@ def check_busy_cores():
 
 
 def check_idle_core():
-    admission = Admission(1, time.monotonic)
+    admission = filled(Admission(1, time.monotonic), 2)
     with admission.turn():
         assert ask(admission).wait(PATIENCE_SECONDS)
 
 
+def check_kinds_are_mixed():
+    admission = filled(Admission(2, lambda: 0.0), others=2, clusters=3)
+    with admission.turn() as first, admission.turn() as second, admission.turn() as third:
+        assert (first, second, third) == (2, 3, 0)
+        assert not admission.has_room()
+
+
+check_kinds_are_mixed()
 check_busy_cores()
 check_idle_core()

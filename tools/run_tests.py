@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the tests that ctest knows, two at a time, and counts their cases.
+"""Runs the tests that ctest knows, several at a time, and counts their cases.
 
     tools/run_tests.py BUILD_DIR [--label L]... [--name REGEX] [--take L=DIR]... [--jobs N]
                        [--spare N] [--meanwhile COMMAND] [--verbose] [--no-total]
@@ -22,7 +22,6 @@ import contextlib
 import itertools
 import json
 import os
-import queue
 import re
 import signal
 import subprocess
@@ -50,6 +49,7 @@ SHOWN_BYTES_MAX = 60_000
 SUMMARY_LINES_MAX = 26  # CI shows the last 30 lines
 SUMMARY_WIDTH_MAX = 240
 
+CLUSTER_NAME = re.compile(r"cluster|shard|follower|handover|rolling|visits")
 CMOCKA_PASSED = re.compile(r"^\[  PASSED  \] (\d+) test\(s\)", re.M)
 CMOCKA_FAILED = re.compile(r"^\[  FAILED  \] (?:\w+: )?(\d+) test\(s\)", re.M)
 PLAIN = re.compile(r"^(\d+) passed, (\d+) failed$", re.M)
@@ -92,6 +92,8 @@ class Test:
         self.labels = properties.get("LABELS", [])
         self.timeout_s = float(properties.get("TIMEOUT", DEFAULT_TIMEOUT_S))
         self.directory = properties.get("WORKING_DIRECTORY")
+        self.is_cluster = bool(CLUSTER_NAME.search(self.name)) and not (
+            {"unit", "fuzz", "tidy"} & set(self.labels))
         self.serial = bool(properties.get("RUN_SERIAL", False))
         self.skip_code = properties.get("SKIP_RETURN_CODE")
         self.disabled = bool(properties.get("DISABLED", False))
@@ -321,7 +323,7 @@ def main():
                         help="makes the builds that --take names, while the other tests run")
     parser.add_argument("--jobs", type=int, default=int(os.environ.get("TEST_JOBS", "2")))
     parser.add_argument("--spare", type=int, default=0, metavar="N",
-                        help="run up to N more tests while the cores are idle")
+                        help="run up to N more tests than --jobs, if the cores allow")
     parser.add_argument("--verbose", action="store_true", help="show the output of every test")
     parser.add_argument("--no-total", action="store_true", help="leave out the last line")
     arguments = parser.parse_args()
@@ -331,21 +333,20 @@ def main():
     times = read_times(times_path)
     report = Report(arguments.verbose)
     tests, runs = [], []
-    waiting = queue.PriorityQueue()  # the longest first, also among the tests that come later
     admission = Admission(max(1, arguments.jobs))
     with ThreadPoolExecutor(admission.jobs + arguments.spare) as pool:
 
         def run_next():
-            with admission.turn():
-                test = tests[waiting.get_nowait()[-1]]  # after an interrupt there is none
-                report.add(test, run_test(test))
+            with admission.turn() as at:  # after an interrupt there is none
+                report.add(tests[at], run_test(tests[at]))
 
         def start(more):
             more = select(more, arguments)
             for test in more:
                 tests.append(test)
-                if not test.serial:
-                    waiting.put((-times.get(test.name, 0.0), -test.timeout_s, len(tests) - 1))
+                if not test.serial:  # the longest first, also among the tests that come later
+                    rank = (-times.get(test.name, 0.0), -test.timeout_s)
+                    admission.add(len(tests) - 1, test.is_cluster, rank)
             runs.extend(pool.submit(run_next) for test in more if not test.serial)
 
         try:
@@ -356,7 +357,7 @@ def main():
                 run.result()
         finally:
             pool.shutdown(wait=False, cancel_futures=True)
-            waiting.queue.clear()
+            admission.clear()
     for test in tests:
         if test.serial:
             report.add(test, run_test(test))

@@ -27,7 +27,7 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "
 from discovery import find_tests  # noqa: E402
 
 START_SECONDS_MAX = 60
-ANSWER_SECONDS_MAX = 60
+ANSWER_SECONDS_MAX = 180  # only a hang should reach it, also under the sanitizers on a busy machine
 # With IN_STORE=1, a server keeps its database in an object store beside its directory, with no history. Its cache is smaller
 # than a block, so it keeps nothing, and is less than a tenth of any data.
 STORE_FLAGS = ("--object-store-cache-size=64KiB", "--object-store-checkpoint-interval=100ms", "--history-retention=0",
