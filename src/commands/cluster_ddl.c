@@ -5,10 +5,12 @@
 #include "base/settings.h"
 #include "catalog/property/property.h"
 #include "commands/acl/privilege.h"
+#include "commands/external/script.h"
 #include "commands/large/large_ddl.h"
 #include "commands/stream/stream_ddl.h"
 #include "commands/template/template.h"
 #include "commands/types/database_locale.h"
+#include "func/extension/extension.h"
 #include "sql/ast_routine.h"
 #include "types/encoding.h"
 
@@ -62,6 +64,16 @@ done:
     return st;
 }
 
+/* The script of the built-in extension NAME may create the schema pg_NAME. Schema tools skip
+   schemas with this prefix, so they do not take the tables in it for the application's. */
+static bool is_private_schema_of_extension(Ddl *d, Str name)
+{
+    const Object *extension = d->script ? catalog_by_oid(d->catalog, d->script->extension) : NULL;
+
+    return extension && extension_find(extension->name) &&
+           str_is(name, scope_printf(d->scope, "pg_%.*s", STR_ARGS(extension->name)));
+}
+
 Status ddl_create_schema(Ddl *d, const AstCreateSchema *ast)
 {
     Status st = OK;
@@ -72,7 +84,8 @@ Status ddl_create_schema(Ddl *d, const AstCreateSchema *ast)
         TRY(ddl_find_role(d, ast->owner, &owner));
     if (name.ptr == NULL)
         name = owner->object.name;
-    TRY(ddl_check_schema_name(d, name));
+    if (!is_private_schema_of_extension(d, name))
+        TRY(ddl_check_schema_name(d, name));
     TRY(ddl_check_database(d, ACL_CREATE));
     if (owner)
         TRY(ddl_check_member(d, owner));

@@ -2,9 +2,12 @@
 //
 // The objects of the extension that are written in SQL. Describing all of PROJ's systems takes
 // seconds, so spatial_ref_sys is a view that describes only those asked for. A trigger sends
-// changes to the table of the users' own systems, which dumps include.
+// changes to the table of the users' own systems, which dumps include. That table is in the schema
+// pg_postgis, because schema tools drop any relation beside the application's tables that PostGIS
+// does not have.
 #include "func/spatial/spatial.h"
 
+#define CUSTOM_SYSTEMS "pg_postgis.spatial_ref_sys"
 #define SYSTEM_COLUMNS "srid, auth_name, auth_srid, srtext, proj4text"
 
 /* geometry_columns or geography_columns. */
@@ -27,28 +30,30 @@
 // clang-format off
 const char spatial_script[] =
     "SET LOCAL dbaspot.shard_new_tables = off;\n"
-    "CREATE TABLE spatial_ref_sys_custom (\n"
+    "CREATE SCHEMA pg_postgis;\n"
+    "GRANT USAGE ON SCHEMA pg_postgis TO PUBLIC;\n"
+    "CREATE TABLE " CUSTOM_SYSTEMS " (\n"
     "    srid integer PRIMARY KEY CHECK (srid BETWEEN 1 AND 998999),\n"
     "    auth_name varchar(256), auth_srid integer, srtext varchar(2048),\n"
     "    proj4text varchar(2048));\n"
-    "SELECT pg_catalog.pg_extension_config_dump('spatial_ref_sys_custom', '');\n"
+    "SELECT pg_catalog.pg_extension_config_dump('" CUSTOM_SYSTEMS "', '');\n"
 
     "CREATE VIEW spatial_ref_sys (" SYSTEM_COLUMNS ") AS\n"
     "SELECT srid, auth_name::varchar(256), srid, _postgis_srtext(srid)::varchar,\n"
     "    _postgis_proj4text(srid)::varchar\n"
-    "FROM _postgis_systems() WHERE srid NOT IN (SELECT srid FROM spatial_ref_sys_custom)\n"
-    "UNION ALL SELECT " SYSTEM_COLUMNS " FROM spatial_ref_sys_custom;\n"
+    "FROM _postgis_systems() WHERE srid NOT IN (SELECT srid FROM " CUSTOM_SYSTEMS ")\n"
+    "UNION ALL SELECT " SYSTEM_COLUMNS " FROM " CUSTOM_SYSTEMS ";\n"
 
     /* It runs as the caller, who therefore needs the privileges on both relations. */
     "CREATE FUNCTION _postgis_change_system() RETURNS trigger LANGUAGE plpgsql\n"
     "SET search_path = pg_catalog, pg_temp AS $$ BEGIN\n"
     "    IF TG_OP <> 'INSERT' THEN\n"
-    "        DELETE FROM @extschema@.spatial_ref_sys_custom WHERE srid = OLD.srid;\n"
+    "        DELETE FROM " CUSTOM_SYSTEMS " WHERE srid = OLD.srid;\n"
     "    END IF;\n"
     "    IF TG_OP = 'DELETE' THEN\n"
     "        RETURN CASE WHEN FOUND THEN OLD END;\n"
     "    END IF;\n"
-    "    INSERT INTO @extschema@.spatial_ref_sys_custom SELECT NEW.*;\n"
+    "    INSERT INTO " CUSTOM_SYSTEMS " SELECT NEW.*;\n"
     "    RETURN NEW;\n"
     "END $$;\n"
     "CREATE TRIGGER change INSTEAD OF INSERT OR UPDATE OR DELETE ON spatial_ref_sys\n"
@@ -59,7 +64,7 @@ const char spatial_script[] =
     COLUMNS_VIEW("geography", "name", "postgis_typmod_dims(a.atttypmod)",
         "postgis_typmod_type(a.atttypmod)")
 
-    "GRANT SELECT ON spatial_ref_sys, spatial_ref_sys_custom, geometry_columns, geography_columns\n"
+    "GRANT SELECT ON spatial_ref_sys, " CUSTOM_SYSTEMS ", geometry_columns, geography_columns\n"
     "    TO PUBLIC;\n"
 
     "CREATE FUNCTION find_srid(varchar, varchar, varchar) RETURNS integer\n"
