@@ -13,6 +13,7 @@ from sharded import expect, expect_equal, wire
 
 HERE = pathlib.Path(__file__).resolve().parent
 PACKAGES = HERE.parents[1] / "build" / "applications"
+CMS_PACKAGES = PACKAGES.with_name("cms")
 COMMAND_SECONDS_MAX = 900
 NO_TELEMETRY = {"DO_NOT_TRACK": "1", "RUNTIME__DLTHUB_TELEMETRY": "false", "NO_UPDATE_NOTIFIER": "1"}
 
@@ -252,3 +253,46 @@ def pghistory(site: Site) -> None:
     site.copy("python/pghistory_models.py", "ledger/models.py")
     site.copy("python/pghistory_ledger.py", "main.py")
     site.run("python", "main.py")
+
+
+def prepare_cms(site: Site, *files: str) -> None:
+    """The content management systems have packages and a Node of their own."""
+    site.environment["PATH"] = f"{CMS_PACKAGES}/node/bin:{CMS_PACKAGES}/node_modules/.bin:{os.environ['PATH']}"
+    (site.directory / "node_modules").symlink_to(CMS_PACKAGES / "node_modules")
+    site.write("package.json", '{"type": "module"}')
+    for name in files:
+        site.copy(f"cms/{name}", name)
+    # On PostgreSQL, only a superuser can create the extension.
+    if "dbaspot" not in site.value("SELECT version()"):
+        site.run("psql", "-Xq", "-U", "postgres", "-c", "CREATE EXTENSION postgis")
+
+
+@scenario
+def payload(site: Site) -> None:
+    prepare_cms(site, "payload.config.mjs", "payload_places.mjs")
+    site.environment |= {"PAYLOAD_CONFIG_PATH": str(site.directory / "payload.config.mjs"), "DISABLE_PAYLOAD_HMR": "true"}
+    site.run("payload", "migrate:create", "places")
+    site.run("payload", "migrate")
+    expect_equal(site.columns("places"), "id name location updated_at created_at")
+    site.run("node", "payload_places.mjs")
+    # Payload also exits with 0 when a push asks for confirmation, so check that the program reached its end.
+    expect_equal(site.value("SELECT ST_AsEWKT(location) FROM places WHERE location IS NOT NULL ORDER BY name").splitlines(),
+                 ["SRID=4326;POINT(-77.04 -12.05)", "SRID=4326;POINT(12.5 41.9)"])
+
+
+@scenario
+def directus(site: Site) -> None:
+    prepare_cms(site, "directus_places.mjs")
+    site.environment |= {
+        "DB_CLIENT": "pg", "DB_CONNECTION_STRING": site.url, "SECRET": "test", "UNIX_SOCKET_PATH": str(site.directory / "socket"),
+        "ADMIN_EMAIL": "admin@example.org", "ADMIN_PASSWORD": "test", "ADMIN_TOKEN": "test", "LOG_LEVEL": "warn",
+        "TELEMETRY": "false", "AI_ENABLED": "false", "SERVE_APP": "false", "PRESSURE_LIMITER_ENABLED": "false"}
+    site.value("CREATE EXTENSION IF NOT EXISTS postgis")
+    for folder in ("uploads", "extensions"):
+        (site.directory / folder).mkdir()
+    # The command `directus` runs this file after an update check that cannot be turned off.
+    command = str(CMS_PACKAGES / "node_modules/@directus/api/dist/cli/run.js")
+    site.run("node", command, "bootstrap")
+    site.run("node", "directus_places.mjs", command)
+    expect_equal(site.value("SELECT f_geometry_column, type, srid FROM geometry_columns ORDER BY 1").split(),
+                 ["area|POLYGON|4326", "location|POINT|4326"])
