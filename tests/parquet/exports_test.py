@@ -70,7 +70,8 @@ def test_streams_need_no_file_rights(server):
 def test_a_decimal_nan_is_refused(server):
     with Client(server) as c:
         for precision in (5, 15, 25):
-            refused(c, f"COPY (SELECT 'NaN'::numeric({precision}, 2) n) TO '{server.directory}/nan.parquet'", "22003", 'column "n"')
+            refused(c, f"COPY (SELECT 'NaN'::numeric({precision}, 2) n) TO '{server.directory}/nan.parquet' (FORMAT parquet)",
+                    "22003", 'column "n"')
 
 
 def test_failed_uploads_leave_nothing(server):
