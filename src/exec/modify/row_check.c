@@ -153,8 +153,9 @@ static Status check_not_null(RowWriter *writer, const Batch *rows)
 static Status check_nans(RowWriter *writer, const Batch *rows)
 {
     Ctx *ctx = writer->worker->ctx;
+    Catalog *catalog = writer->worker->query->env->catalog;
 
-    if (storage_has_current_format(catalog_storage(writer->worker->query->env->catalog)))
+    if (!catalog || storage_has_current_format(catalog_storage(catalog)))
         return OK;
     for (uint32_t i = 0; i < writer->table->columns_count; i++) {
         const Vector *v = &rows->columns[i];
