@@ -89,6 +89,7 @@ struct Bucket {
     bool is_writing; /* a thread writes the head, and owns `tag` */
     /* The writer's: what the store has. It takes no additions if that is in doubt. */
     Head *written;
+    Head *writing;                  /* the copy of `head` that is on its way to the store */
     size_t room_offset, room_bytes; /* the zeros that end that object */
     StrBuf last_record;             /* before those: the head itself, or the latest addition */
     bool has_additions;             /* since `tag` was right */

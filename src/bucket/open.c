@@ -55,6 +55,7 @@ Status bucket_new(Ctx *ctx, const BucketOptions *options, const char *url, Bucke
     bucket->options = *options;
     bucket->head = scope_new(scope, Head);
     bucket->written = scope_new(scope, Head);
+    bucket->writing = scope_new(scope, Head);
     bucket->commits_to_store =
         !options->member && settings_int(settings, SETTING_COMMIT_TO) != COMMIT_TO_DISK;
     bucket->ship_ns = settings_int(settings, SETTING_ARCHIVE_TIMEOUT) * 1000000;

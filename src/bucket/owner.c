@@ -249,9 +249,7 @@ static Status append_or_replace(Ctx *ctx, Bucket *bucket, Head *next, bool *is_w
         st = append(ctx, bucket, next, strbuf_str(&addition), is_written);
     else
         st = replace(ctx, bucket, next, is_written);
-    if (*is_written && next->takes_additions)
-        head_copy(bucket->written, next);
-    else
+    if (!*is_written)
         bucket->written->takes_additions = false;
     strbuf_free(&addition);
     return st;
@@ -261,7 +259,7 @@ static Status append_or_replace(Ctx *ctx, Bucket *bucket, Head *next, bool *is_w
 static Status write_head(Ctx *ctx, Bucket *bucket)
 {
     Status st = OK;
-    Head *copy = mem_alloc(sizeof *copy);
+    Head *copy = bucket->writing;
     StoreKey key = key_of_group(FOLDER_HEADS, bucket->local.group);
     bool is_written = false;
     uint64_t version = 0;
@@ -288,6 +286,8 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
         TRY(control_retry(ctx, st, key.text, &attempts));
         TRY(check_head(ctx, bucket, &bucket->tag));
     }
+    bucket->writing = bucket->written;
+    bucket->written = copy;
     continuity_note_counter(bucket, copy); /* before anything acknowledges this head's commits */
     bucket->renewed_ns = start_ns;
     bucket->stored_counter = copy->counter;
@@ -302,7 +302,6 @@ static Status write_head(Ctx *ctx, Bucket *bucket)
         adjust_gate(bucket);
     }
 done:
-    mem_free(copy);
     return st;
 }
 

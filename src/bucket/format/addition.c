@@ -5,8 +5,6 @@
 // See addition.h.
 #include "bucket/format/addition.h"
 
-#include "base/memory.h"
-
 typedef struct Addition {
     uint64_t token, counter;
     Timestamp through_ts;
@@ -14,26 +12,13 @@ typedef struct Addition {
     Str blocks;
 } Addition;
 
-/* Encodes the head without what an addition can change. */
-static void encode_rest(StrBuf *out, const Head *head)
-{
-    Head *rest = mem_alloc(sizeof *rest);
-
-    memcpy(rest, head, offsetof(Head, tail));
-    rest->through_ts = 0;
-    rest->is_behind = false;
-    rest->tail_bytes = 0;
-    head_encode(out, rest);
-    mem_free(rest);
-}
-
 /* Compares the encodings, so that a new field of the head cannot be overlooked here. */
 static bool is_otherwise_equal(const Head *stored, const Head *next)
 {
     StrBuf before = {0}, after = {0};
 
-    encode_rest(&before, stored);
-    encode_rest(&after, next);
+    head_encode_without_commits(&before, stored);
+    head_encode_without_commits(&after, next);
     bool is_equal = str_equal(strbuf_str(&before), strbuf_str(&after)) &&
                     memcmp(stored->tail, next->tail, stored->tail_bytes) == 0;
     strbuf_free(&before);

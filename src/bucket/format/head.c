@@ -13,10 +13,13 @@
 
 void head_copy(Head *to, const Head *from)
 {
-    memcpy(to, from, offsetof(Head, tail) + from->tail_bytes);
+    memcpy(to, from, offsetof(Head, checkpoints));
+    memcpy(to->checkpoints, from->checkpoints, from->checkpoints_count * sizeof *to->checkpoints);
+    memcpy(to->spans, from->spans, from->spans_count * sizeof *to->spans);
+    memcpy(to->tail, from->tail, from->tail_bytes);
 }
 
-void head_encode(StrBuf *out, const Head *head)
+static void encode(StrBuf *out, const Head *head, bool with_commits)
 {
     size_t start = envelope_begin_format(
         out, ENVELOPE_HEAD, head->takes_additions ? BUCKET_FORMAT_ADDITIONS : BUCKET_FORMAT);
@@ -28,7 +31,7 @@ void head_encode(StrBuf *out, const Head *head)
     bytes_put_u8(out, (uint8_t)head->state);
     bytes_put_u8(out, (uint8_t)head->origin);
     bytes_put_u8(out, head->commits_to_store);
-    bytes_put_u8(out, head->is_behind);
+    bytes_put_u8(out, with_commits && head->is_behind);
     bytes_put_u32(out, head->lag_ms);
     bytes_put_str(out, str_from(head->address));
     bytes_put_u64(out, (uint64_t)head->wake_us);
@@ -38,7 +41,7 @@ void head_encode(StrBuf *out, const Head *head)
     bytes_put_u32(out, PINS_COUNT);
     for (uint32_t i = 0; i < PINS_COUNT; i++)
         object_id_put(out, head->pins[i]);
-    bytes_put_u64(out, head->through_ts);
+    bytes_put_u64(out, with_commits ? head->through_ts : 0);
     bytes_put_u64(out, head->next_segment);
     bytes_put_u32(out, head->checkpoints_count);
     for (uint32_t i = 0; i < head->checkpoints_count; i++) {
@@ -55,7 +58,7 @@ void head_encode(StrBuf *out, const Head *head)
         object_id_put(out, head->spans[i].first);
         bytes_put_u64(out, head->spans[i].count);
     }
-    bytes_put_str(out, str_make(head->tail, head->tail_bytes));
+    bytes_put_str(out, str_make(head->tail, with_commits ? head->tail_bytes : 0));
     bytes_put_u64(out, head->cluster_id);
     bytes_put_u64(out, head->term);
     bytes_put_u64(out, (uint64_t)head->wake_ended_us);
@@ -64,6 +67,16 @@ void head_encode(StrBuf *out, const Head *head)
     envelope_end(out, start);
     if (head->has_legal_hold && !head->takes_additions)
         strbuf_append_str(out, STR(LEGAL_HOLD_TRAILER));
+}
+
+void head_encode(StrBuf *out, const Head *head)
+{
+    encode(out, head, true);
+}
+
+void head_encode_without_commits(StrBuf *out, const Head *head)
+{
+    encode(out, head, false);
 }
 
 static uint32_t take_count(ByteReader *reader, size_t item_bytes, uint32_t max)

@@ -71,9 +71,11 @@ typedef struct Head {
     char tail[HEAD_TAIL_BYTES_MAX]; /* the start of the next segment; the last field */
 } Head;
 
-/* As an assignment, but leaves out the unused part of the tail. */
+/* As an assignment, but leaves out the unused parts of the arrays. */
 void head_copy(Head *to, const Head *from);
 void head_encode(StrBuf *out, const Head *head);
+/* For comparisons: leaves out the fields that an addition can change. */
+void head_encode_without_commits(StrBuf *out, const Head *head);
 Status head_decode(Ctx *ctx, uint32_t group, Str bytes, Head *out);
 
 /* REQUIRES: it has one. */
