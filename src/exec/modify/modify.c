@@ -267,10 +267,12 @@ static void note_subquery(void *arg, Expr **expr)
     *(bool *)arg |= (*expr)->kind != EXPR_COLUMN && expr_has_subquery(*expr);
 }
 
-static bool is_one_scanned_row(const Plan *plan)
+static bool is_one_row(const Plan *plan)
 {
     while (plan->kind == PLAN_PROJECT || plan->kind == PLAN_FILTER)
         plan = plan->children[0];
+    if (plan->kind == PLAN_VALUES)
+        return plan->values.rows_count == 1;
     return plan->kind == PLAN_SCAN && plan->scan.unique_match && plan->scan.bounds.in_count == 0;
 }
 
@@ -292,7 +294,7 @@ static bool reads_no_table(const Plan *plan)
 /* A single row is complete before it is written. */
 static bool needs_no_buffer(const Plan *plan)
 {
-    return is_one_scanned_row(plan) || reads_no_table(plan);
+    return is_one_row(plan) || reads_no_table(plan);
 }
 
 static bool wants_feed(const Plan *plan)
