@@ -9,6 +9,7 @@
 #include "cluster/log/log_keys.h"
 #include "monitor/local_events.h"
 #include "os/kms/kms.h"
+#include "os/sealed_files.h"
 #include "server/metrics/metrics.h"
 #include "storage/keys/convert.h"
 
@@ -111,7 +112,7 @@ done:
 /* These plain files are not worth converting. */
 static Status remove_histories(Ctx *ctx, EncryptJob *job, const char *dir)
 {
-    static const char *const names[] = {METRICS_FILE, RECENT_METRICS_FILE, LOCAL_EVENTS_FILE};
+    static const char *const names[] = {METRICS_FILE, RECENT_METRICS_FILE};
     Status st = OK;
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
@@ -122,6 +123,29 @@ static Status remove_histories(Ctx *ctx, EncryptJob *job, const char *dir)
             TRY(files_unlink(ctx, files_os(), scope_printf(job->scope, "%s/%s", dir, names[i])));
     }
 done:
+    return st;
+}
+
+static Status encrypt_events(Ctx *ctx, const EncryptJob *job, const char *dir)
+{
+    Status st = OK;
+    KeyringPlace place = {files_os(), dir, KEYRING_CONVERTING, job->provider};
+    const char *path = scope_printf(job->scope, "%s/" LOCAL_EVENTS_FILE, dir);
+    Keyring *ring = NULL;
+    Files *sealed = NULL;
+    bool exists, is_sealed = false;
+
+    TRY(files_exists(ctx, files_os(), path, &exists));
+    if (exists)
+        TRY(sealed_files_is_sealed(ctx, files_os(), path, &is_sealed));
+    if (!exists || is_sealed) /* an interrupted run may have encrypted it */
+        return OK;
+    TRY(keyring_open(ctx, &place, &ring));
+    sealed = sealed_files_with_keys(files_os(), keyring_keys(ring));
+    TRY(local_events_rewrite(ctx, files_os(), sealed, dir));
+done:
+    sealed_files_free(sealed);
+    keyring_close(ring);
     return st;
 }
 
@@ -136,6 +160,7 @@ static Status finish(Ctx *ctx, EncryptJob *job, const char *dir)
     TRY(has(ctx, job, dir, KEYRING_CONVERTING, &is_begun));
     if (is_begun) {
         TRY(remove_histories(ctx, job, dir));
+        TRY(encrypt_events(ctx, job, dir));
         TRY(convert_files(ctx, files_os(), dir, job->provider));
     }
     if (is_member)

@@ -32,12 +32,24 @@ static ByteReader read_events(Scope *scope, Files *files, const char *dir)
     return reader;
 }
 
+static Status write_events(Ctx *ctx, Scope *scope, Files *files, const char *dir, Str events)
+{
+    StrBuf file = {0};
+
+    bytes_put_u32(&file, crc32c(0, events.ptr, events.len));
+    strbuf_append_str(&file, events);
+    Status st = files_replace(ctx, files, path_in(scope, dir), strbuf_str(&file));
+
+    strbuf_free(&file);
+    return st;
+}
+
 Status local_events_add(Ctx *ctx, Files *files, const char *dir, const ClusterEvent *event)
 {
     Scope *scope = scope_open(NULL, "local events");
-    StrBuf file, key, row;
+    StrBuf events, key, row;
 
-    strbuf_init_in(&file, scope);
+    strbuf_init_in(&events, scope);
     strbuf_init_in(&key, scope);
     strbuf_init_in(&row, scope);
     cluster_event_encode(event, &key, &row);
@@ -47,13 +59,26 @@ Status local_events_add(Ctx *ctx, Files *files, const char *dir, const ClusterEv
         (void)bytes_take_str(&earlier);
         (void)bytes_take_str(&earlier);
     }
-    bytes_put_u32(&file, 0);
-    strbuf_append_str(&file, earlier.rest);
-    bytes_put_str(&file, strbuf_str(&key));
-    bytes_put_str(&file, strbuf_str(&row));
-    uint32_t crc = crc32c(0, file.ptr + sizeof crc, file.len - sizeof crc);
-    memcpy(file.ptr, &crc, sizeof crc);
-    Status st = files_replace(ctx, files, path_in(scope, dir), strbuf_str(&file));
+    strbuf_append_str(&events, earlier.rest);
+    bytes_put_str(&events, strbuf_str(&key));
+    bytes_put_str(&events, strbuf_str(&row));
+    Status st = write_events(ctx, scope, files, dir, strbuf_str(&events));
+    mutex_unlock(&writer_mutex);
+    scope_close(scope);
+    return st;
+}
+
+Status local_events_rewrite(Ctx *ctx, Files *from, Files *to, const char *dir)
+{
+    Status st = OK;
+    Scope *scope = scope_open(NULL, "local events");
+    bool exists;
+
+    mutex_lock(&writer_mutex);
+    TRY(files_exists(ctx, from, path_in(scope, dir), &exists));
+    if (exists)
+        TRY(write_events(ctx, scope, to, dir, read_events(scope, from, dir).rest));
+done:
     mutex_unlock(&writer_mutex);
     scope_close(scope);
     return st;

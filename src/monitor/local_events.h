@@ -18,6 +18,9 @@ typedef void (*EventVisitor)(void *arg, const ClusterEvent *event);
 
 /* Durably adds the event, and drops the oldest ones if there are too many. */
 Status local_events_add(Ctx *ctx, Files *files, const char *dir, const ClusterEvent *event);
+/* Reads the file, if there is one, through `from`, and atomically replaces it through `to`. That
+   encrypts it with the newest key of `to`. */
+Status local_events_rewrite(Ctx *ctx, Files *from, Files *to, const char *dir);
 /* Visits them, oldest first, with their texts in `scope`. An unreadable file has none. */
 void local_events_each(Scope *scope, Files *files, const char *dir, EventVisitor visit, void *arg);
 

@@ -77,6 +77,25 @@ def test_encrypted(program):
             equal(series(server)[0]["time"][:len(before)], before)
 
 
+def test_events_outlast_encryption_and_rotation(program):
+    events = "SELECT time, message FROM dbaspot.events WHERE message ~ 'backup'"
+    with tempfile.TemporaryDirectory() as home:
+        saved, key = pathlib.Path(home, "data/events"), pathlib.Path(home, "key")
+        key.write_text("5a" * 32)
+        flags = ("--encryption-key", f"file:{key}")
+        with web.Server(program, directory=home) as server:
+            subprocess.run([program, "backup", server.url, "--to", f"{home}/backup"], check=True, capture_output=True)
+            wait_for(lambda: server.rows(events), "the backup's event")
+            before = server.rows(events)
+        web.expect(b"backup" in saved.read_bytes(), "a plain file has the messages")
+        subprocess.run([program, "encrypt", saved.parent, *flags], check=True, capture_output=True)
+        for _ in range(2):
+            web.expect(b"backup" not in saved.read_bytes(), "the file is plain")
+            with web.Server(program, *flags, directory=home) as server:
+                equal(server.rows(events), before)
+                equal(server.rows("SELECT dbaspot_rotate_data_key()"), [["t"]])
+
+
 def test_dead_leader(program):
     with web.Cluster(program) as cluster:
         leader, follower, _ = cluster.roles()

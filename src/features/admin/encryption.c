@@ -6,6 +6,7 @@
 
 #include "audit/keys.h"
 #include "features/admin/admin_int.h"
+#include "monitor/local_events.h"
 #include "os/clock.h"
 #include "os/host.h"
 #include "os/kms/kms.h"
@@ -212,6 +213,9 @@ Status admin_rotate_keys(Session *session, FuncCall *call, const Datum *arg UNUS
     st = rotate_node(call->ctx, node, kind, &complete);
     if (st == OK && kind == ROTATE_MASTER_KEY)
         st = rewrap_audit_keys(call->ctx, session);
+    else if (st == OK) /* a retired key stays in memory, so the file can still be read */
+        st = local_events_rewrite(call->ctx, storage_files(node->storage),
+                                  storage_files(node->storage), node->dir);
     exec_pool_wait_end(node->pool);
     out->boolean = complete;
 done:
