@@ -5,6 +5,7 @@
 import email.utils
 import http.client
 import json
+import re
 import socket
 import subprocess
 import time
@@ -307,6 +308,18 @@ def test_metrics(server):
     expect(counts == [2, 2, 1] and seconds >= 0.1, f"{counts} {seconds}")
     wait_for(lambda: any(api.rows("SELECT dbaspot_metrics(60)")[0][0][0]["p99_seconds"]), "history")
     Api(server, "clerk").sql_fails(403, "42501", "SELECT dbaspot_metrics(60)")
+
+
+def test_metrics_name_nothing_that_users_create(server):
+    def series():
+        return [line.rsplit(" ", 1)[0] for line in Api(server, token="").ok("GET /metrics").splitlines() if line[0] != "#"]
+
+    before = series()
+    server.rows("SELECT dbaspot.create_tenant('acme'); ALTER ROLE acme LOGIN")
+    server.rows("CREATE DATABASE acme OWNER acme")
+    server.rows("CREATE TABLE secret AS SELECT 1", user="acme", database="acme")
+    equal(series(), before)
+    equal([name for name in before if "{" in name and not re.fullmatch(r'\w+_bucket\{le="[^"]+"\}', name)], [])
 
 
 web.wire.main(web.Server)
