@@ -18,5 +18,9 @@ typedef struct ContribSession {
 /* hypopg.c */
 bool hypopg_is_in_use(const ContribSession *state);
 void hypopg_add_indexes(Session *session, Scope *scope, HypotheticalIndexes *out);
+/* Adds the index of the table and those of its partitions, or nothing if the definition does not
+   suit the table. The session does not keep them. */
+void hypopg_bind_definition(Session *session, Scope *scope, const AstCreateIndex *ast, Oid table,
+                            HypotheticalIndexes *out);
 
 #endif

@@ -23,7 +23,7 @@
 
 typedef struct Hypothetical {
     Scope *scope;
-    Oid table;
+    Oid oid, table;
     const AstCreateIndex *ast;
     Str name;
     uint8_t method;
@@ -47,11 +47,6 @@ static Hypotheticals *state_of(Session *session)
 bool hypopg_is_in_use(const ContribSession *state)
 {
     return state->hypotheticals && state->hypotheticals->count;
-}
-
-static Oid oid_of(Session *session, const Hypothetical *self)
-{
-    return OID_FIRST + (Oid)(self - state_of(session)->all);
 }
 
 /* NULL if there is none. */
@@ -87,7 +82,7 @@ static Index *bind_index(Session *session, Scope *scope, const Hypothetical *sel
     ctx_free(&ctx);
     if (st != OK)
         return NULL;
-    index->object.oid = oid_of(session, self);
+    index->object.oid = self->oid;
     index->object.name = self->name;
     return index;
 }
@@ -105,6 +100,14 @@ static void bind_family(Session *session, Scope *scope, const Hypothetical *self
 
     for (uint32_t i = 0; i < partitions.count; i++)
         bind_family(session, scope, self, ((const Partition *)partitions.data[i])->table, out);
+}
+
+void hypopg_bind_definition(Session *session, Scope *scope, const AstCreateIndex *ast, Oid table,
+                            HypotheticalIndexes *out)
+{
+    Hypothetical unkept = {.oid = OID_FIRST + out->count, .ast = ast, .name = STR("candidate")};
+
+    bind_family(session, scope, &unkept, table, out);
 }
 
 void hypopg_add_indexes(Session *session, Scope *scope, HypotheticalIndexes *out)
@@ -183,7 +186,8 @@ static Status create(Session *session, FuncCall *call, Str text, Hypothetical **
     TRY(ddl_hypothetical_index(call->ctx, call->state_scope, &env, made.ast, table, &index));
     made.table = table->object.oid;
     made.method = index->method;
-    made.name = name_of(made.scope, oid_of(session, self), table, index);
+    made.oid = OID_FIRST + (Oid)(self - state->all);
+    made.name = name_of(made.scope, made.oid, table, index);
     *self = made;
     *out = self;
     state->count++;
@@ -223,7 +227,7 @@ Status contrib_hypothetical_create(Session *session, FuncCall *call, const Datum
             continue;
         }
         TRY(create(session, call, str_make(text.ptr + statement->start, statement->length), &self));
-        array_push(scope, &values, oid_datum(oid_of(session, self)));
+        array_push(scope, &values, oid_datum(self->oid));
         array_push(scope, &values, name_datum(scope, self));
     }
     *out = (FuncRows){values.data, values.count / 2};
@@ -265,7 +269,7 @@ Status contrib_hypothetical_list(Session *session, FuncCall *call, const Datum *
         if (self->scope == NULL)
             continue;
         Datum row[] = {name_datum(scope, self),
-                       oid_datum(oid_of(session, self)),
+                       oid_datum(self->oid),
                        oid_datum(self->table),
                        {.type = sql_type(OID_INT4), .int32 = (int32_t)self->ast->keys.count},
                        {.type = sql_type(OID_BOOL), .boolean = self->ast->unique},
