@@ -9,6 +9,7 @@
 
 #define PROGRESS    IMPORT_SCHEMA ".progress"
 #define DEFINITIONS IMPORT_SCHEMA ".definitions"
+#define STATUS      IMPORT_SCHEMA ".status"
 #define LOCK_KEY    "hashtext('dbaspot import')"
 
 Status progress_open(const Import *self, Progress *out)
@@ -117,6 +118,23 @@ done:
     return st;
 }
 
+/* STATUS is for people and the dashboard; resuming does not depend on it. */
+static Status begin_report(const Import *self)
+{
+    return RUN(self, target,
+               "CREATE TABLE IF NOT EXISTS " STATUS " (stage text, tables_done int, "
+               "tables_count int, since timestamptz, pid int); DELETE FROM " STATUS
+               "; INSERT INTO " STATUS
+               " VALUES ('creating tables', 0, %u, now(), pg_backend_pid())",
+               self->source.tables.count);
+}
+
+static Status report(const Import *self, const char *stage, uint32_t tables_done)
+{
+    return RUN(self, target, "UPDATE " STATUS " SET stage = %s, tables_done = %u, since = now()",
+               import_literal(self, stage), tables_done);
+}
+
 static Status define(Import *self, const GlobalSteps *globals)
 {
     Status st = OK;
@@ -141,6 +159,7 @@ static Status fill(Import *self)
         const ImportTable *table = &self->source.tables.data[i];
         bool has_copied;
 
+        TRY(report(self, scope_printf(self->scope, "copying %s", table->name), i));
         st = import_sync_rows(self, table, false, &has_copied);
         if (st != OK && st != E_CONNECTION_FAILURE)
             error_hint(self->ctx, "--dry-run with an empty database lists all such rows. Once they "
@@ -162,8 +181,10 @@ Status load_database(Import *self, Progress *progress)
     Steps steps;
 
     TRY(import_plan_globals(self, &globals));
+    TRY(begin_report(self));
     TRY(define(self, &globals));
     TRY(fill(self));
+    TRY(report(self, "building indexes and constraints", self->source.tables.count));
     TRY(import_dump(self, &self->source, (const char *[]){"--section=post-data", NULL}, &steps));
     TRY(RUN(self, target, "BEGIN"));
     TRY(import_apply(self, &steps));
@@ -173,6 +194,7 @@ Status load_database(Import *self, Progress *progress)
     TRY(RUN(self, target, "UPDATE " PROGRESS " SET is_built = true"));
     progress->is_built = true; /* also if the answer to COMMIT is lost, the slot must stay */
     TRY(RUN(self, target, "COMMIT"));
+    TRY(report(self, "analyzing and comparing", self->source.tables.count));
     TRY(RUN(self, target, "ANALYZE"));
 done:
     return st;
