@@ -400,6 +400,15 @@ paths:
         The answers are columns, rows, complete, result, listening, notification and error, with the same id.
       security: []
       responses: {"101": {description: The socket is open.}, default: *error}
+  /v1/oidc:
+    get:
+      operationId: describeSignIn
+      summary: How the dashboard signs in with the identity provider
+      description: >-
+        The members client_id, scope, audience and provider, which is the discovery document.
+        The object is empty unless oidc_issuer and oidc_client_id are set.
+      security: []
+      responses: *done
   /v1/openapi.json:
     get: {operationId: describe, summary: This document, security: [], responses: *done}
   /healthz:

@@ -10,11 +10,12 @@
 #include "http/socket/socket.h"
 #include "http/text.h"
 
-/* The editor injects style elements; scripts come only from this server. */
+/* The editor injects style elements; scripts come only from this server. The argument is the origin
+   at which the dashboard exchanges an authorization code for a token. */
 #define ASSET_HEADERS                                                                         \
     "Cache-Control: no-cache\r\nContent-Security-Policy: default-src 'self'; img-src 'self' " \
     "data:; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'; "      \
-    "form-action 'none'\r\n"
+    "form-action 'none'; connect-src 'self' %s\r\nReferrer-Policy: same-origin\r\n"
 
 static Status serve_health(Ctx *ctx UNUSED, ApiCall *call)
 {
@@ -58,7 +59,8 @@ static Status serve_asset(Ctx *ctx UNUSED, ApiCall *call)
     bool is_cached = http_list_has(request->headers[HEADER_IF_NONE_MATCH], str_from(asset->etag));
 
     http_respond(call->connection, is_cached ? 304 : 200, asset->media_type,
-                 scope_printf(request->scope, ASSET_HEADERS "ETag: %s\r\n", asset->etag),
+                 scope_printf(request->scope, ASSET_HEADERS "ETag: %s\r\n",
+                              api_sign_in_origin(call), asset->etag),
                  str_make(asset->bytes, asset->size));
     return OK;
 }
@@ -88,6 +90,7 @@ static const HttpRoute routes[] = {
     {"POST", "/v1/transactions/*/commit", WITH_TOKEN, api_commit, NULL},
     {"POST", "/v1/transactions/*/rollback", WITH_TOKEN, api_rollback, NULL},
     {"POST", "/v1/login", RATE_LIMITED, api_login, NULL},
+    {"GET", "/v1/oidc", RATE_LIMITED, api_describe_sign_in, NULL},
     {"POST", "/v1/logout", WITH_TOKEN, api_logout, NULL},
     {"GET", "/v1/ws", RATE_LIMITED, websocket_accept, NULL},
     {"POST", "/iceberg/*/v1/oauth/tokens", RATE_LIMITED, api_iceberg_token,

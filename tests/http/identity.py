@@ -76,6 +76,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif url.path == "/keys":
             provider.fetches += 1
             self.answer(200, {"keys": [key.public for key in provider.keys]})
+        elif query.get("user") == "refused":
+            self.answer(302, "", Location=f"{query['redirect_uri']}?error=access_denied&state={query['state']}")
         elif "user" not in query:
             fields = "".join(f'<input type="hidden" name="{name}" value="{value}">' for name, value in query.items())
             self.answer(200, f'<form>{fields}<input name="user" aria-label="User"><button>Continue</button></form>',
@@ -87,9 +89,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self):
         form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
-        request = self.server.codes.pop(form["code"])
-        if encode(hashlib.sha256(form["code_verifier"].encode()).digest()) == request["code_challenge"]:
-            self.answer(200, {"access_token": self.server.token(sub=request["user"]), "token_type": "Bearer"})
+        provider = self.server
+        if form["grant_type"] == "refresh_token":
+            request = provider.refresh_tokens.pop(form["refresh_token"], None)
+        else:
+            request = provider.codes.pop(form["code"], None)
+            if request and encode(hashlib.sha256(form["code_verifier"].encode()).digest()) != request["code_challenge"]:
+                request = None
+        if request:
+            self.answer(200, provider.grant(request))
         else:
             self.answer(400, {"error": "invalid_grant"})
 
@@ -100,9 +108,10 @@ class Provider(http.server.ThreadingHTTPServer):
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
-        self.discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys",
+        self.discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys", "id_token_signing_alg_values_supported": ["ES256"],
                           "authorization_endpoint": f"{self.url}/authorize", "token_endpoint": f"{self.url}/token"}
         self.keys, self.codes, self.fetches, self.is_down = [Key()], {}, 0, False
+        self.refresh_tokens = {}
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def __exit__(self, *_):
@@ -111,6 +120,20 @@ class Provider(http.server.ThreadingHTTPServer):
 
     def flags(self, roles):
         return "--oidc-issuer", self.url, "--oidc-audience", AUDIENCE, "--oidc-roles", roles
+
+    def grant(self, request):
+        """The user is also a group. Words in the name choose the behaviour: a "brief" token lasts 4 seconds, a "renewable" one
+        comes with a refresh token for one use, and an "opaque" one comes with an ID token."""
+        user, now = request["user"], int(time.time())
+        lifetime = 4 if "brief" in user else 600
+        claims = {"sub": user, "groups": [user], "iat": now, "exp": now + lifetime, "jti": secrets.token_hex(4)}
+        tokens = {"access_token": self.token(**claims), "token_type": "Bearer", "expires_in": lifetime}
+        if "opaque" in user:
+            tokens.update(access_token=secrets.token_hex(), id_token=self.token(**claims, aud=request["client_id"]))
+        if "renewable" in user:
+            tokens["refresh_token"] = secrets.token_hex()
+            self.refresh_tokens[tokens["refresh_token"]] = request
+        return tokens
 
     def token(self, key=None, header=(), **claims):
         """A claim of None is left out."""

@@ -188,4 +188,27 @@ def test_policies_on_every_node(program):
                 equal(rows, [[user]])
 
 
+def test_what_the_dashboard_is_told(program):
+    def policy(server):
+        api = Api(server, token="")
+        api.ok("GET /")
+        return api.headers["Content-Security-Policy"].split("connect-src")[1].split()
+
+    with Provider() as provider:
+        flags = (*provider.flags("*=clerk"), "--oidc-keys-refresh", "1s")
+        with web.Server(program, *flags) as server:
+            equal((status_of(server, provider.token()), Api(server, token="").ok("GET /v1/oidc"), policy(server)), (200, {}, ["'self'"]))
+        with web.Server(program, *flags, "--oidc-client-id", "board") as server:
+            api = Api(server, token="")
+            for endpoint, origins in ((f"{provider.url}/token", [provider.url]), ("http://id.example/token", []),
+                                      ("https://tokens.example:444/a?b", ["https://tokens.example:444"]), ("https://a; img-src */", [])):
+                provider.discovery = {**provider.discovery, "token_endpoint": endpoint}
+                wait_for(lambda origins=origins: policy(server) == ["'self'", *origins], endpoint)
+                if origins:
+                    equal(api.ok("GET /v1/oidc"),
+                          {"client_id": "board", "scope": "openid", "audience": AUDIENCE, "provider": provider.discovery})
+                else:
+                    api.fails(503, "57P03", "GET /v1/oidc")
+
+
 web.wire.main()

@@ -46,6 +46,9 @@ Status api_batch(Ctx *ctx, ApiCall *call);
 /* login.c */
 Status api_login(Ctx *ctx, ApiCall *call);
 Status api_logout(Ctx *ctx, ApiCall *call);
+Status api_describe_sign_in(Ctx *ctx, ApiCall *call);
+/* The origin of the provider's token endpoint; empty unless the dashboard signs in there. */
+const char *api_sign_in_origin(const ApiCall *call);
 
 /* transactions.c */
 Status api_begin(Ctx *ctx, ApiCall *call);

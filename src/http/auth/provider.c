@@ -10,6 +10,8 @@
 #include "http/text.h"
 #include "os/web/http.h"
 
+#include <ctype.h>
+
 #define PAUSE_MS           1000
 #define RETRY_MS           10000
 #define TIMEOUT_S          5
@@ -26,6 +28,7 @@ struct Provider {
     Scope *scope; /* of the keys; NULL: there are none */
     Str keys_issuer;
     JwtKeys *keys;
+    ProviderEndpoints endpoints; /* empty: browsers cannot sign in */
 };
 
 Provider *provider_new(Server *server)
@@ -75,7 +78,32 @@ done:
     return st;
 }
 
-static Status read_keys(Ctx *ctx, const Provider *provider, Scope *scope, JwtKeys **out)
+/* Empty unless the URL is protected, and its host and port have only the usual characters. */
+static Str origin_of(Str url)
+{
+    Str rest = url;
+
+    if (!is_protected(url) || (!http_skip(&rest, "https://") && !http_skip(&rest, "http://")))
+        return STR("");
+    Str host = http_split(&rest, '/');
+    for (size_t i = 0; i < host.len; i++) {
+        if (!isalnum((unsigned char)host.ptr[i]) && !memchr(".-:[]", host.ptr[i], 5))
+            return STR("");
+    }
+    return str_make(url.ptr, (size_t)(host.ptr - url.ptr) + host.len);
+}
+
+static ProviderEndpoints read_endpoints(Scope *scope, JsonValue document)
+{
+    Str token_origin = origin_of(jwt_string(scope, document, "token_endpoint"));
+
+    if (!token_origin.len || !origin_of(jwt_string(scope, document, "authorization_endpoint")).len)
+        return (ProviderEndpoints){0};
+    return (ProviderEndpoints){str_copy(scope, document.bytes), token_origin};
+}
+
+static Status read_keys(Ctx *ctx, const Provider *provider, Scope *scope, JwtKeys **out,
+                        ProviderEndpoints *endpoints)
 {
     Status st = OK;
     Scope *work = scope_open(scope, "discovery");
@@ -91,6 +119,7 @@ static Status read_keys(Ctx *ctx, const Provider *provider, Scope *scope, JwtKey
     TRY(fields_check_json(ctx, text, &document));
     if (!str_is(jwt_string(work, document, "issuer"), issuer))
         FAIL(ctx, E_CONFIG_FILE, "%s names another issuer", url);
+    *endpoints = read_endpoints(scope, document);
     TRY(get(ctx, provider, client, jwt_string(work, document, "jwks_uri").ptr, &text));
     TRY(jwt_read_keys(ctx, scope, text, out));
 done:
@@ -103,17 +132,19 @@ static void fetch(void *arg)
     Provider *provider = arg;
     Scope *scope = scope_open(NULL, "provider's keys");
     JwtKeys *keys = NULL;
+    ProviderEndpoints endpoints = {0};
     Ctx ctx;
 
     ctx_init(&ctx);
     ctx.cancel = &provider->is_stopping;
-    bool has_failed = read_keys(&ctx, provider, scope, &keys) != OK;
+    bool has_failed = read_keys(&ctx, provider, scope, &keys, &endpoints) != OK;
     if (!has_failed) {
         rwlock_lock_write(&provider->lock);
         Scope *old = provider->scope;
         provider->scope = scope;
         provider->keys_issuer = str_copy(scope, str_from(provider->issuer));
         provider->keys = keys;
+        provider->endpoints = endpoints;
         rwlock_unlock(&provider->lock);
         scope = old;
     } else if (!atomic_load(&provider->has_failed) && !atomic_load(&provider->is_stopping)) {
@@ -232,4 +263,17 @@ Status provider_check_signature(Ctx *ctx, const HttpLoop *loop, const Jwt *jwt)
 done:
     rwlock_unlock(&provider->lock);
     return st;
+}
+
+bool provider_endpoints(const HttpLoop *loop, Scope *scope, ProviderEndpoints *out)
+{
+    Provider *provider = loop->http->provider;
+
+    rwlock_lock_read(&provider->lock);
+    bool are_known = keys_locked(loop) && provider->endpoints.discovery.len;
+    if (are_known)
+        *out = (ProviderEndpoints){str_copy(scope, provider->endpoints.discovery),
+                                   str_copy(scope, provider->endpoints.token_origin)};
+    rwlock_unlock(&provider->lock);
+    return are_known;
 }

@@ -24,4 +24,13 @@ bool provider_has_fetched(const HttpLoop *loop, uint64_t fetch);
 /* 28P01, or 57P03 while there are no keys. */
 Status provider_check_signature(Ctx *ctx, const HttpLoop *loop, const Jwt *jwt);
 
+/* What a browser needs to sign in with the provider. */
+typedef struct ProviderEndpoints {
+    Str discovery;    /* the document, whose endpoints are HTTPS or on loopback */
+    Str token_origin; /* of its token endpoint; safe in a header */
+} ProviderEndpoints;
+
+/* Copies them into `scope`. False while they are unknown, or if they are not safe to use. */
+bool provider_endpoints(const HttpLoop *loop, Scope *scope, ProviderEndpoints *out);
+
 #endif
