@@ -3,7 +3,7 @@
 // node dashboard/build.mjs OUTPUT.c VERSION
 // Bundles the dashboard, and writes it with the OpenAPI document as the table of src/http/assets.h.
 import { createHash } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { buildSync } from "esbuild";
 import { parse } from "yaml";
 
@@ -27,7 +27,8 @@ const bundled = (suffix) => outputFiles.find(({ path }) => path.endsWith(suffix)
 const packages = new Set(
     Object.keys(metafile.inputs).flatMap((path) => path.match(/^node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []),
 );
-const licenses = [...packages].map((path) => `${path}\n\n${readFileSync(`${path}/LICENSE`, "utf8")}`);
+const licenseOf = (path) => readFileSync([`${path}/LICENSE`, `${path}/LICENSE.md`].find(existsSync), "utf8");
+const licenses = [...packages].map((path) => `${path}\n\n${licenseOf(path)}`);
 
 const assets = [
     ["/", "text/html; charset=utf-8", readFileSync("dashboard/index.html")],

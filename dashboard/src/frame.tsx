@@ -5,6 +5,7 @@ import { DatabaseError, sql } from "dbaspot";
 import type { FunctionComponent } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Badge, isUnreachable, Problem, Report } from "./components/panel";
+import { noteSignOut } from "./oidc";
 import { Activity } from "./pages/activity";
 import { Backups } from "./pages/backups";
 import { Branches } from "./pages/branches";
@@ -93,7 +94,7 @@ function toggleTheme() {
 }
 
 export function Frame() {
-    const { client, user, database, choose, forget } = useSession();
+    const { client, user, database, grant, choose, forget } = useSession();
     const logout = useAction();
     const runs = useRunsProvider();
     const { databases, privileges, error, report } = useAccess();
@@ -102,8 +103,11 @@ export function Frame() {
     const running = Object.keys(runs.latest).filter((editor) => !runs.latest[editor]!.outcome);
 
     function signOut() {
-        if (!running.length || confirm("Sign out, and cancel the statement that is running?"))
-            logout.run(() => client.logout().then(forget));
+        if (running.length && !confirm("Sign out, and cancel the statement that is running?")) return;
+        if (!grant) return logout.run(() => client.logout().then(forget));
+        // The server cannot revoke a provider's token.
+        noteSignOut();
+        forget();
     }
 
     return (

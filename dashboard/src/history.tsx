@@ -45,6 +45,13 @@ interface Props {
     error?: Error;
 }
 
+/** Null breaks a line. Undefined continues it over one sample that a busy node has missed. */
+function valueAt(history: History, metric: string, time: number, step: number) {
+    const at = history.time.indexOf(time);
+    if (at >= 0) return series(history, metric)[at] ?? null;
+    return history.time.includes(time - step) && history.time.includes(time + step) ? undefined : null;
+}
+
 export function HistoryChart({ title, metric, format, nodes, seconds, error }: Props) {
     const absence = error ? "The samples could not be read." : "No samples yet.";
     const times = [...new Set(nodes.flatMap(({ time }) => time))].sort((a, b) => a - b);
@@ -55,7 +62,7 @@ export function HistoryChart({ title, metric, format, nodes, seconds, error }: P
     const lines = nodes.map((history) => ({
         label: nodeName(history.node),
         color: nodeColor(history.node),
-        values: x.map((time) => series(history, metric)[history.time.indexOf(time)] ?? null),
+        values: x.map((time) => valueAt(history, metric, time, step)),
     }));
     return (
         <Panel title={title}>

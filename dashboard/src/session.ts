@@ -11,6 +11,8 @@ export const BASE_URL = new URL(".", location.href).href;
 export const OWN_MARK = "/* dashboard */";
 export const marked = (statement: Statement) => sql`(${sql.unsafe(OWN_MARK)} ${statement})`;
 const POLL_TIMEOUT_MS = 15_000;
+/** A refused statement counts among the server's errors, so it is seldom repeated. */
+const REFUSED_EVERY_MS = 60_000;
 
 export const CONNECTABLE_DATABASES = sql`
     SELECT datname::text AS name FROM pg_database WHERE NOT datistemplate AND has_database_privilege(oid, 'CONNECT') ORDER BY 1`;
@@ -19,6 +21,8 @@ export interface Login {
     token: string;
     user: string;
     database: string;
+    /** Present if the token is the identity provider's. `renewAt` is in milliseconds since 1970. */
+    grant?: { refreshToken?: string; renewAt?: number };
 }
 
 interface Session extends Login {
@@ -26,6 +30,8 @@ interface Session extends Login {
     client: Client;
     choose: (database: string) => void;
     forget: () => void;
+    /** The server has refused the token, which is then renewed or forgotten. */
+    noteRefusal: () => void;
 }
 
 export const SessionContext = createContext<Session | null>(null);
@@ -47,26 +53,30 @@ interface PollOptions extends QueryOptions {
 }
 
 export function useRows<T>(statement: Statement, options: PollOptions = {}): Polled<T[]> {
-    const { client, forget } = useSession();
+    const { client, noteRefusal } = useSession();
     const [state, setState] = useState<Polled<T[]>>({});
 
     useEffect(() => {
         let isActive = true;
         let timer: number;
+        let isRefused = false;
         async function load() {
             try {
                 const signal = AbortSignal.timeout(POLL_TIMEOUT_MS);
                 const { rows, columns, values } = await client.query<T>(marked(statement), { ...options, signal });
+                isRefused = false;
                 if (isActive) setState({ data: rows, columns, values });
             } catch (error) {
                 if (!isActive) return;
-                if (error instanceof DatabaseError && error.sqlstate === "28P01") forget();
+                if (error instanceof DatabaseError && error.sqlstate === "28P01") noteRefusal();
+                isRefused = error instanceof DatabaseError && error.sqlstate === "42501";
                 setState((last) => ({ ...last, error: error as Error }));
             }
         }
         async function poll() {
             if (!document.hidden) await load();
-            if (isActive) timer = setTimeout(() => void poll(), options.everyMs ?? 2000);
+            if (isActive)
+                timer = setTimeout(() => void poll(), isRefused ? REFUSED_EVERY_MS : (options.everyMs ?? 2000));
         }
         void poll();
         return () => {
@@ -109,7 +119,12 @@ export const linkTo = (page: string, id?: string | number | bigint) =>
 const scriptKey = (user: string) => `script of ${user}`;
 export const useScript = () => useStored(scriptKey(useSession().user), "SELECT version();");
 
-export function openInConsole(user: string, script: string) {
-    sessionStorage.setItem(scriptKey(user), JSON.stringify(script));
-    location.hash = linkTo("console");
+/** The console gets the script, and the database if one is given. */
+export function useOpenInConsole() {
+    const { user, choose } = useSession();
+    return (script: string, database?: string | null) => {
+        sessionStorage.setItem(scriptKey(user), JSON.stringify(script));
+        location.hash = linkTo("console");
+        if (database) choose(database);
+    };
 }

@@ -22,8 +22,9 @@ set_tests_properties(http/oidc PROPERTIES LABELS client TIMEOUT 300)
 add_test(NAME http/lint COMMAND npm run --silent lint WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
 set_tests_properties(http/lint PROPERTIES LABELS tidy TIMEOUT 300)
 
-foreach(part tour editing follower state s3)
-  add_test(NAME "integration/dashboard_${part}" COMMAND tests/http/dashboard_test.py $<TARGET_FILE:dbaspot> test_${part}
+foreach(part tour editing follower state oidc pages s3)
+  add_test(NAME "integration/dashboard_${part}"
+    COMMAND "${CMAKE_SOURCE_DIR}/build/venv/bin/python" tests/http/dashboard_test.py $<TARGET_FILE:dbaspot> test_${part}
     WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
   set_tests_properties("integration/dashboard_${part}" PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()

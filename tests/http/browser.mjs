@@ -135,6 +135,7 @@ export function scenario(name, server, body) {
         const origin = (url) => url.replace(/^blob:/, "").split("/")[2];
         page.on("pageerror", (error) => problems.push(error.stack));
         page.on("request", (request) => {
+            if (request.url() === `${facts.issuer}/token`) return;
             if (!request.isNavigationRequest() && origin(request.url()) !== origin(page.url()))
                 problems.push(request.url());
         });

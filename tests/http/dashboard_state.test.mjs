@@ -2,7 +2,7 @@
 //
 // The dashboard's pages say what is true of a server, also when something fails or is not permitted.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { renameSync, writeFileSync } from "node:fs";
 import {
     answer,
@@ -18,6 +18,7 @@ import {
     psql,
     scenario,
     see,
+    session,
     shot,
     signIn,
     startServer,
@@ -133,6 +134,7 @@ await scenario("pages name the missing privilege", server, async () => {
         Integrity: "Scrub of this node",
         Branches: "Object store",
         Backups: "Latest backups",
+        Streams: "Sites",
     };
     for (const [name, title] of Object.entries(refusals)) {
         await open(name);
@@ -223,6 +225,35 @@ await scenario("schedules, groups, spills, hints and the scrub", server, async (
     await panel("Statements that spill").getByRole("link", { name: "spilling" }).click();
     await see("Share of all");
     await see("SeqScan(n)", panel("Attached hints"));
+});
+
+await scenario("an import shows its progress, and that it was interrupted", undefined, async () => {
+    const [source, target] = [await startServer("source"), await startServer("target")];
+    // Only at the target does the second table's check wait for a lock.
+    psql(
+        source,
+        "CREATE FUNCTION waits() RETURNS bool LANGUAGE sql AS 'SELECT pg_advisory_xact_lock(7); SELECT true'",
+        "CREATE TABLE a AS SELECT 1 AS n; CREATE TABLE b (n int CHECK (public.waits())); INSERT INTO b VALUES (1)",
+    );
+    const holder = await session(target);
+    holder.send("SELECT pg_advisory_lock(7)");
+    await holder.reaches("state = 'idle' AND query ~ 'advisory'");
+    await visit(target, "Jobs");
+    const status = panel("Import into this database");
+    await see("No import is running or interrupted.", status);
+    const words = ["import", source.sql, "--to", target.sql];
+    const child = spawn(facts.program, words, { stdio: "ignore" });
+    try {
+        await see("1 of 2", status.getByRole("row", { name: "copying public.b" }));
+        await see(/^running$/, status);
+        await shot("import");
+    } finally {
+        child.kill("SIGKILL");
+    }
+    holder.send("SELECT pg_advisory_unlock(7)");
+    await see("not running", status);
+    assert.equal(command(...words, "--resume").status, 0);
+    await see("No import is running or interrupted.", status);
 });
 
 await scenario("HTTPS, with the tutorial's WebSocket", undefined, async () => {

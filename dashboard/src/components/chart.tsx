@@ -32,7 +32,7 @@ interface Props {
     /** Unix times, or the positions of `labels`. */
     x: number[];
     labels?: string[];
-    lines: { label: string; color?: string; values: (number | null)[] }[];
+    lines: { label: string; color?: string; values: (number | null | undefined)[] }[];
     format: Format;
 }
 

@@ -6,7 +6,7 @@ import { code, Problem, Report } from "../components/panel";
 import { Table } from "../components/table";
 import { count, duration, shortened } from "../format";
 import { OWN_MARK, useAction, useRows, useSession } from "../session";
-import { statementLink } from "./statement";
+import { STATEMENT_COLUMN, type StatementRow } from "./statement";
 
 /** A pid can be reused, so a session is named by its start too, and a statement by its own start. */
 interface Backend extends Row {
@@ -85,7 +85,7 @@ export function Activity() {
         FROM dbaspot.lock_waits w LEFT JOIN pg_stat_activity waiter ON waiter.pid = w.pid
           LEFT JOIN pg_stat_activity a ON a.pid = blocker_pid LEFT JOIN pg_prepared_xacts p ON p.gid = blocker_gid
         ORDER BY waitstart, waiter, a.pid, gid`);
-    const top = useRows<Row & { query: string; queryid: bigint | null }>(sql`
+    const top = useRows<StatementRow>(sql`
         SELECT query, queryid, calls, rows, total_exec_time / 1000 AS total, mean_exec_time / 1000 AS mean,
           max_exec_time / 1000 AS max
         FROM pg_stat_statements WHERE queryid IS NOT NULL AND strpos(query, ${OWN_MARK}) = 0
@@ -135,7 +135,7 @@ export function Activity() {
                 empty="No statements have run yet."
                 needsForAll="pg_read_all_stats"
                 columns={[
-                    { key: "query", title: "Statement", render: statementLink },
+                    STATEMENT_COLUMN,
                     { key: "calls", title: "Calls", format: count },
                     { key: "total", title: "Total", format: duration },
                     { key: "mean", title: "Mean", format: duration },

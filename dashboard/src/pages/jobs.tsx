@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Statements that report their progress, scheduled jobs, and the background jobs of the connected node.
+// Statements that report their progress, an import, scheduled jobs, and the background jobs of the connected node.
 import { type Row, sql } from "dbaspot";
 import { Badge, wrapped } from "../components/panel";
 import { Table } from "../components/table";
 import { count, duration, moment } from "../format";
 import { OWN_MARK, useRows } from "../session";
+import { Import } from "./import";
 import { Schedules } from "./schedules";
 
 interface Job extends Row {
@@ -37,6 +38,7 @@ export function Jobs() {
                     { key: "progress", title: "Progress", render: ({ progress }) => <progress value={progress} /> },
                 ]}
             />
+            <Import />
             <Schedules />
             <Table
                 title="Background jobs of this node"

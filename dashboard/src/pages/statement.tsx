@@ -5,20 +5,31 @@ import { type Row, sql } from "dbaspot";
 import { useEffect, useState } from "preact/hooks";
 import { Chart } from "../components/chart";
 import { code, NotPermitted, Panel, Problem, Tile } from "../components/panel";
-import { Table } from "../components/table";
+import { SuggestedIndexes } from "../components/suggestions";
+import { Table, type TableColumn } from "../components/table";
 import { bytes, count, duration, percent } from "../format";
 import { useLacking } from "../privileges";
-import { linkTo, openInConsole, useRows, useSession } from "../session";
+import { linkTo, useOpenInConsole, useRows } from "../session";
 
 const SAMPLES_MAX = 150;
 export const SPILLED_BYTES = sql`temp_blks_written * 8192`;
 
-export const statementLink = ({ query, queryid }: { query: string | null; queryid: bigint | null }) =>
-    queryid === null ? code(query) : <a href={linkTo("statement", queryid)}>{code(query)}</a>;
+export interface StatementRow extends Row {
+    query: string | null;
+    queryid: bigint | null;
+}
+
+/** A statement's text, as a link to its page. */
+export const STATEMENT_COLUMN: TableColumn<StatementRow> = {
+    key: "query",
+    title: "Statement",
+    render: ({ query, queryid }) =>
+        queryid === null ? code(query) : <a href={linkTo("statement", queryid)}>{code(query)}</a>,
+};
 
 /** The hints that settings of databases and roles attach to one statement, or to any. */
 export function AttachedHints({ id }: { id?: string }) {
-    const hints = useRows<Row & { query: string | null; queryid: bigint | null }>(
+    const hints = useRows<StatementRow>(
         sql`SELECT part[1] AS fingerprint, part[2] AS hints, coalesce(datname, 'all') AS database,
               coalesce(rolname, 'all') AS role, queryid, query
             FROM pg_db_role_setting CROSS JOIN unnest(setconfig) setting
@@ -35,7 +46,7 @@ export function AttachedHints({ id }: { id?: string }) {
             empty="No database or role has a setting pg_hint_plan.query_… that applies."
             columns={[
                 { key: "fingerprint", title: "Fingerprint" },
-                { key: "query", title: "Statement", render: statementLink },
+                STATEMENT_COLUMN,
                 { key: "hints", title: "Hints", render: (row) => code(row.hints as string) },
                 { key: "database", title: "Database" },
                 { key: "role", title: "Role" },
@@ -46,6 +57,7 @@ export function AttachedHints({ id }: { id?: string }) {
 
 interface Use extends Row {
     query: string;
+    datname: string | null;
     calls: number;
     total: number;
     max: number;
@@ -88,7 +100,7 @@ function Rates({ samples }: { samples: Sample[] }) {
 }
 
 export function StatementPage({ id }: { id: string }) {
-    const { user } = useSession();
+    const openInConsole = useOpenInConsole();
     const lacking = useLacking("pg_read_all_stats");
     const uses = useRows<Use>(sql`
         SELECT query, pg_get_userbyid(userid) AS role, datname, calls::float8, rows::float8 / nullif(calls, 0) AS rows,
@@ -103,7 +115,8 @@ export function StatementPage({ id }: { id: string }) {
         if (uses.data) setSamples([...samples.slice(-SAMPLES_MAX), sample]);
     }, [uses.data]);
 
-    const query = uses.data?.[0]?.query;
+    // The first use has taken the most time.
+    const { query, datname } = uses.data?.[0] ?? {};
     if (!uses.data) return <Problem error={uses.error} />;
     if (query === undefined)
         return lacking ? (
@@ -116,7 +129,7 @@ export function StatementPage({ id }: { id: string }) {
             <Panel title="Text">
                 <code class="source">{query}</code>
                 <div class="bar">
-                    <button onClick={() => openInConsole(user, query)}>Open in console</button>
+                    <button onClick={() => openInConsole(query, datname)}>Open in console</button>
                     <small>There, replace $1 and so on with values, and choose Explain.</small>
                 </div>
             </Panel>
@@ -126,6 +139,7 @@ export function StatementPage({ id }: { id: string }) {
                 <Tile title="Mean time" value={duration(sum("total") / (sum("calls") || 1))} />
                 <Tile title="Share of all statements' time" value={percent(sum("share"))} />
             </div>
+            {datname && <SuggestedIndexes query={query} database={datname} />}
             <Rates samples={samples} />
             <Table
                 title="By role and database"

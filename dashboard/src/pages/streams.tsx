@@ -61,6 +61,7 @@ export function Streams() {
                 rows={sites}
                 empty="No other site has synced recently."
                 needs="no_tenant"
+                needsForAll="pg_read_all_stats"
                 columns={[
                     { key: "name", title: "Name" },
                     { key: "role_name", title: "Role" },
@@ -71,7 +72,7 @@ export function Streams() {
             <Table
                 title="Latest conflicts"
                 rows={conflicts}
-                empty="No conflict is recorded."
+                empty="No conflict is recorded for a table that you may read."
                 columns={[
                     { key: "table_name", title: "Table" },
                     { key: "key", title: "Key" },

@@ -30,7 +30,7 @@ function LiveResult({ database, query }: { database: string; query: string }) {
         const onError = (error: unknown) => setState({ error: error as Error });
         client.live(sql.unsafe(query), (result) => setState({ result }), { onError }).catch(onError);
         return () => void client.close();
-    }, [database, query]);
+    }, [token, database, query]);
     return state.result ? <Grid result={state.result} /> : <Problem error={state.error} />;
 }
 

@@ -5,13 +5,13 @@ import { type Row, sql } from "dbaspot";
 import { Table } from "../components/table";
 import { bytes, count, duration } from "../format";
 import { OWN_MARK, useRows } from "../session";
-import { AttachedHints, SPILLED_BYTES, statementLink } from "./statement";
+import { AttachedHints, SPILLED_BYTES, STATEMENT_COLUMN, type StatementRow } from "./statement";
 
 const EVERY_MS = 5000;
 
 export function Workload() {
     const groups = useRows<Row>(sql`SELECT * FROM dbaspot.resource_groups ORDER BY name`, { consistency: "eventual" });
-    const spills = useRows<Row & { query: string; queryid: bigint | null }>(
+    const spills = useRows<StatementRow>(
         sql`SELECT query, queryid, calls, ${SPILLED_BYTES} AS spilled, ${SPILLED_BYTES} / nullif(calls, 0) AS each
             FROM pg_stat_statements WHERE temp_blks_written > 0 AND queryid IS NOT NULL AND strpos(query, ${OWN_MARK}) = 0
             ORDER BY spilled DESC LIMIT 100`,
@@ -48,7 +48,7 @@ export function Workload() {
                 empty="No statement has written temporary files."
                 needsForAll="pg_read_all_stats"
                 columns={[
-                    { key: "query", title: "Statement", render: statementLink },
+                    STATEMENT_COLUMN,
                     { key: "calls", title: "Calls", format: count },
                     { key: "spilled", title: "Spilled", format: bytes },
                     { key: "each", title: "Per call", format: bytes },
