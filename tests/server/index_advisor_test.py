@@ -35,6 +35,7 @@ CASES = {
     "SELECT * FROM u JOIN t ON t.a = u.id WHERE code = 'code 5'": ["t (a)", "u (code)"],
     "SELECT sum(CASE WHEN \"S s\" = 'é' THEN 1 ELSE 0 END), 1 + 2, extract(year FROM max(at)), "
     "bool_or(at > now() - interval '1' day AND at < timestamp with time zone '2040-01-01') FROM t WHERE a = 5": ["t (a)"],
+    "SELECT " + "sum(CASE WHEN \"S s\" = 'a' OR \"S s\" <> 'b' THEN 1 ELSE 0 END), " * 4 + "1 FROM t WHERE a = 5": ["t (a)"],
     "SELECT * FROM t WHERE id = 5": [],
     "SELECT count(*) FROM t": [],
     "VACUUM t": [],

@@ -13,7 +13,8 @@
 
 #define TEXT_BYTES_MAX ((size_t)1 << 20)
 #define BINDINGS_MAX   1000u /* in the search for types */
-#define NEAREST_MAX    6u    /* parameters that are tried for one error */
+#define NEAREST_MAX    12u   /* parameters that are tried for one error */
+#define OPERATOR_REACH 5     /* characters from an operator to its operand, as in "LIKE $1" */
 
 typedef struct Parameter {
     int32_t position; /* of a use, counted as in errors; 0: it has none */
@@ -128,6 +129,7 @@ static Status bind(Ctx *ctx, Scope *scope, const GenericStatement *self, BindEnv
 /* An error that the search is trying to remove, and the ones that it has got past. */
 typedef struct TypeError {
     int32_t position;
+    const Parameter *guessed; /* whose type is being tried against it */
     const struct TypeError *earlier;
 } TypeError;
 
@@ -176,6 +178,20 @@ static Parameter *next_nearest(const GenericStatement *self, int32_t position, i
     return nearest;
 }
 
+/* False if the last guess has brought back a known error, or broken the operator before it. */
+static bool is_progress(int32_t position, const TypeError *earlier)
+{
+    int32_t gap = earlier ? earlier->guessed->position - position : 0;
+
+    if (gap > 0 && gap <= OPERATOR_REACH)
+        return false;
+    for (; earlier; earlier = earlier->earlier) {
+        if (earlier->position == position)
+            return false;
+    }
+    return true;
+}
+
 /* Whether the statement binds without a type error. If not, the types are left as they were. */
 static bool search_types(GenericStatement *self, _Atomic bool *cancel, const TypeError *earlier)
 {
@@ -187,15 +203,14 @@ static bool search_types(GenericStatement *self, _Atomic bool *cancel, const Typ
         return false;
     if (!is_type_error(try_binding(self, cancel, &error.position)))
         return true;
-    for (; earlier; earlier = earlier->earlier) {
-        if (earlier->position == error.position)
-            return false;
-    }
+    if (!is_progress(error.position, earlier))
+        return false;
     for (uint32_t tried = 0; tried < NEAREST_MAX; tried++) {
         Parameter *param = next_nearest(self, error.position, &distance);
 
         if (param == NULL)
             break;
+        error.guessed = param;
         for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
             param->type = types[i];
             if (search_types(self, cancel, &error))
