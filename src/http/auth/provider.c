@@ -87,7 +87,7 @@ static Str origin_of(Str url)
         return STR("");
     Str host = http_split(&rest, '/');
     for (size_t i = 0; i < host.len; i++) {
-        if (!isalnum((unsigned char)host.ptr[i]) && !memchr(".-:[]", host.ptr[i], 5))
+        if (!isalnum((unsigned char)host.ptr[i]) && (!host.ptr[i] || !strchr(".-:[]", host.ptr[i])))
             return STR("");
     }
     return str_make(url.ptr, (size_t)(host.ptr - url.ptr) + host.len);
