@@ -36,10 +36,10 @@ AMBIGUOUS = [
     ("a;b\nx;1.234\n", "decimal separator", "decimal_separator => ','", ["x", "1234"]),
     ("a,b;c\nd,e;f\n", "delimiter is ambiguous", "delimiter => ';'", ["d,e", "f"]),
     ("price\n1,5\n2,5\n", "fewer fields", "delimiter => ';'", ["1.5"]),
-    ("a\nМосква\n".encode("cp1251"), "line 2", "encoding => 'WIN1251'", ["Москва"]),
-    ("a\rx\rKöln\r".encode("cp1252"), "line 3", "encoding => 'WIN1252'", ["x"]),
-    (("a\n" + "x\n" * 700000 + "Köln\n").encode("cp1252"), "line 700002", "encoding => 'WIN1252'", ["x"]),
-    ("a\nKöln\n".encode("cp1252"), "encoding => ", "encoding => 'WIN1252'", ["Köln"]),
+    ("mail\nМосква@a.ru\n".encode("cp1251"), "line 2", "encoding => 'WIN1251'", ["Москва@a.ru"]),
+    ("name\rX\rKöln\r".encode("cp1252"), "line 3", "encoding => 'WIN1252'", ["X"]),
+    (("name\n" + "X\n" * 700000 + "Köln\n").encode("cp1252"), "line 700002", "encoding => 'WIN1252'", ["X"]),
+    ("name\nKöln\n".encode("cp1252"), "encoding => ", "encoding => 'WIN1252'", ["Köln"]),
     ("name,,\nAnn,Leeds,new\nBob,York,old\n", "a title, a header or data", "skip => 0", ["Ann", "Leeds", "new"]),
     ("name,,\n\nAnn,Leeds,new\n\nBob,York,old\n", "a title, a header or data", "skip => 0", ["Ann", "Leeds", "new"]),
     ("Ann,Leeds\nBob,York\nCy,Leeds\n", "data or a header", "header => false", ["Ann", "Leeds"]),
@@ -53,6 +53,9 @@ AMBIGUOUS = [
     ("#1001,Ada,5\n#1002,Bob,7\n1003,Cy,2\n", "comments or data", "header => false", ["#1001", "Ada", "5"]),
     ("x1,Ada,5\n2,Bob,7\n3,Cy,2\n", "data or a header", "header => false", ["x1", "Ada", "5"]),
     *((f"Ada,{marker}\nBob,3\nCy,4\n", "data or a header", "header => false", ["Ada", None]) for marker in ("NULL", "n/a", "")),
+    *((text, "data or a header", "header => false", text.split("\n")[0].split(",")) for text in (
+        "Ann,Leeds\nBob,York\n", "apple\npear\n", "Ann,Leeds\n", "address\nzebra\n", "a\nabout\n", "a,b\nc,d\n", "ann,leeds\nBob,York\n",
+        "Kansas City,Ohio State\nParis,France\n", "name,text\ncity,integer\n", "Ann,user\nBob,admin\n", "Ann,none\nBob,1\nCy,some\n")),
     ("id,t,v\n", "data or a header", "header => false", ["id", "t", "v"]),
     ("#ff0000,red\n#00ff00,green\n", "data or a header", "header => false", ["#ff0000", "red"]),
     ("Ann,ann@example.com\nBob,bob@example.org\n", "data or a header", "header => false", ["Ann", "ann@example.com"]),
@@ -101,6 +104,19 @@ def test_ambiguous_and_damaged_files_name_the_cause(server):
                                (gzip.compress(PLAIN.encode())[:-9], "truncated")]:
             fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
         fails(c, f"SELECT * FROM read_csv({write(server, PLAIN)}, nonsense => 1)", "42883")
+
+
+def test_a_header_above_text_needs_evidence(server):
+    with Client(server) as c:
+        for content in ("name,city\nAnn,Leeds\n", "First Name,Last Name\nAnn,Lee\n", "name\nAnn\n", "vendor_id,customerName\nx,y\n",
+                        "Wer,Post\nAnn,ann@example.com\n", "Ort,PLZ\nJena,07743\n", "Ware,Nr\nTee,AB-123\nJam,CD-456\n",
+                        "a,b\nAnn,Leeds\n", ",Wer\n0,Ann\n1,Bob\n", "Wer,Zahl\n" + "Ann,1\n" * 30 + "Bob,viele\n"):
+            gives(c, f"SELECT count(*) FROM read_csv({write(server, content)})", [str(content.count("\n") - 1)])
+        directory = Path(server.directory, "parts")
+        directory.mkdir()
+        for name, content in (("1.csv", "Wer,Zahl\nAnn,1\n"), ("2.csv", "Wer,Zahl\n"), ("3.csv", "Wer,Zahl\nBob,\n")):
+            (directory / name).write_text(content)
+        gives(c, f"SELECT count(*) FROM read_csv('{directory}')", ["2"])
 
 
 def test_mutated_json_lines_are_read_or_refused(server):

@@ -67,6 +67,7 @@ typedef struct CsvLayout {
     bool is_strict;     /* as COPY is: padding is data, and a last delimiter starts a field */
     /* The columns that a header is recognized by; NULL: it is guessed from the values alone. */
     const ForeignSource *declared;
+    const ForeignSource *source; /* with the columns that are known so far; may be NULL */
     /* A record of so many fields may end with a delimiter; 0: none may. */
     uint32_t width_before_delimiter;
     bool skips_errors, pads; /* ignore_errors, null_padding */

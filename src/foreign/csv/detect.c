@@ -161,6 +161,7 @@ Status csv_detect(Ctx *ctx, Scope *scope, Str text, bool at_end, CsvLayout *layo
     TRY(choose_delimiter(ctx, trials, count, &best));
     layout->dialect = best->head.dialect;
     best->head.declared = layout->declared;
+    best->head.source = layout->source;
     best->head.scope = scope;
     best->head.readings = scope_new_array(scope, uint32_t, FOREIGN_COLUMNS_MAX);
     best->head.has_years = scope_new_array(scope, bool, FOREIGN_COLUMNS_MAX);

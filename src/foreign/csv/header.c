@@ -52,8 +52,7 @@ bool csv_is_typed(uint32_t readings)
     return csv_type(readings, &needed) != OID_TEXT;
 }
 
-/* Whether two words are codes of one form, such as #ff0000 and #00ff00, or both have an @. */
-static bool is_same_form(Str a, Str b)
+bool csv_is_same_form(Str a, Str b)
 {
     uint32_t digits = 0;
 
@@ -109,7 +108,7 @@ static bool resembles_rows(const CsvHead *head, uint32_t at, uint32_t end)
         for (uint32_t i = 0; i < MIN(count, record->count); i++) {
             Str below = str_trim(record->fields[i].text);
             found |= (below.len && str_equal(words[i], below)) ||
-                     (row == at + 1 && is_same_form(words[i], below));
+                     (row == at + 1 && csv_is_same_form(words[i], below));
         }
     }
     scope_close(scope);
@@ -174,10 +173,10 @@ static bool is_caption_of(Scope *scope, SqlType type, Str word)
     return is_caption;
 }
 
-static bool is_declared_name(const ForeignSource *declared, Str text)
+bool csv_names_column(const ForeignSource *source, Str text)
 {
-    for (uint32_t i = 0; i < foreign_stored_count(declared); i++) {
-        if (foreign_name_matches(declared->columns.data[i].name, text))
+    for (uint32_t i = 0; i < foreign_stored_count(source); i++) {
+        if (foreign_name_matches(source->columns.data[i].name, text))
             return true;
     }
     return false;
@@ -196,7 +195,7 @@ static Evidence declared_evidence(const CsvHead *head, uint32_t at, Evidence gue
         Str text = str_trim(record->fields[i].text);
         SqlType type = declared->columns.data[i].type;
         uint32_t readings = csv_readings(text);
-        names += is_declared_name(declared, text);
+        names += csv_names_column(declared, text);
         if (readings == READS_ANYHOW || !tells_captions(type))
             continue;
         if ((readings == 0 || readings == READS_BOOL) && is_caption_of(scope, type, text))
@@ -233,6 +232,8 @@ Status csv_find_header(Ctx *ctx, const CsvHead *head, CsvLayout *layout)
     if (layout->header >= 0)
         return OK;
     Evidence evidence = csv_header_evidence(head, titles);
+    if (evidence == ONLY_WORDS && !csv_words_are_names(head, titles)) /* FOREIGN-4 */
+        evidence = MAY_BE_DATA;
     if (evidence == MAY_BE_YEAR || evidence == MAY_BE_DATA) {
         error_raise(ctx, E_BAD_COPY_FORMAT, "the first row could be data%s",
                     evidence == MAY_BE_YEAR ? ", or a header that names years" : " or a header");

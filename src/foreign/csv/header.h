@@ -17,8 +17,8 @@ typedef struct CsvHead {
     Str starts[HEAD_RECORDS_MAX]; /* the text from each record on */
     uint32_t widths[HEAD_RECORDS_MAX];
     bool follows_blank[HEAD_RECORDS_MAX];
-    uint32_t width;                /* of the table */
-    const ForeignSource *declared; /* see CsvLayout */
+    uint32_t width;                         /* of the table */
+    const ForeignSource *declared, *source; /* see CsvLayout */
     /* Working memory, which the functions below overwrite. */
     Scope *scope;
     CsvRecord *record;  /* the one that was last read */
@@ -43,10 +43,15 @@ void csv_summarize(const CsvHead *head, uint32_t from, uint32_t to);
 bool csv_is_typed(uint32_t readings);
 /* The number of filled fields of record `at` that record `other` has too, in any position. */
 uint32_t csv_shared_fields(const CsvHead *head, uint32_t at, uint32_t other);
+/* Whether two words are codes of one form, such as #ff0000 and #00ff00, or both have an @. */
+bool csv_is_same_form(Str a, Str b);
+bool csv_names_column(const ForeignSource *source, Str text);
 /* Judges record `at` by the records below it, up to before `end`. */
 Evidence csv_guess_header(const CsvHead *head, uint32_t at, uint32_t end);
 /* Judges record `at` by all records below it, and by the declared columns. */
 Evidence csv_header_evidence(const CsvHead *head, uint32_t at);
+/* For a record with the evidence ONLY_WORDS: whether something shows that it is a header. */
+bool csv_words_are_names(const CsvHead *head, uint32_t at);
 
 /* The number of records above the table. 22P04 if one of them could be data. */
 Status csv_count_titles(Ctx *ctx, const CsvHead *head, uint32_t *out);

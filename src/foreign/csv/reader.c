@@ -181,6 +181,7 @@ static Status open_file(Ctx *ctx, Scope *scope, const ForeignSource *source, con
 
     f->format = source->format;
     f->layout = f->format->layout;
+    f->layout.source = source;
     TRY(text_input_open(ctx, scope, source, match, &f->input));
     TextInput *in = f->input;
     bool has_hint = f->format->detect && in->rest.len > 5 && memcmp(in->rest.ptr, "sep=", 4) == 0 &&
