@@ -144,6 +144,39 @@ def test_skipped_rows_do_not_stop_expiry(site):
 
 
 @case
+def test_failing_rows_do_not_stop_expiry(site):
+    """More rows fail in `raised` than one round tries. Its other rows are behind those."""
+    server = site.start("a", *FAST)
+    causes = {"raised": "id <= 105 or id = 900", "deferred": "id = 7", "held": "id = 7", "foreign_owner": "id = 7"}
+    sql(server, "create role ann", "begin", *(f"create table {name} (id int primary key, at date) {POLICY}" for name in causes),
+        "create function no() returns trigger language plpgsql as $$ begin raise 'not this one'; end $$",
+        "create trigger no before delete on raised for each row when (old.id <= 105 or old.id = 900) execute function no()",
+        "create constraint trigger no after delete on deferred initially deferred for each row when (old.id = 7) execute function no()",
+        HOLD.format("h", "held", "when (1 / (old.id - 7) > 5)"),
+        "create table child (id int references foreign_owner)", "alter table child owner to ann",
+        *(f"insert into {name} select g, date '2001-01-01' + g from generate_series(1, 1000) g" for name in causes),
+        "insert into child values (7)", "commit")
+    for name, stays in causes.items():
+        becomes(server, f"select count(*), bool_and({stays}) from {name}", [["106" if name == "raised" else "1", "t"]])
+    becomes(server, "select rows_expired, substring(last_error from 'not this one|zero|foreign key') "
+                    "from dbaspot.retention_policies order by table_name",
+            [["999", "not this one"], ["999", "foreign key"], ["999", "zero"], ["894", "not this one"]])
+    sql(server, "drop trigger no on raised")
+    becomes(server, "select rows_expired, last_error from dbaspot.retention_policies where table_name = 'raised'", [["1000", None]])
+
+
+@case
+def test_a_locked_row_does_not_stop_expiry(site):
+    server = site.start("a", *FAST)
+    sql(server, f"create table t (id int primary key, at date) {POLICY}", "insert into t values (1, 'infinity')")
+    with Client(server) as holder:
+        holder.rows("begin; select from t for key share")
+        sql(server, "begin", "update t set at = '2001-01-01'", "insert into t values (2, '2002-01-01')", "commit")
+        becomes(server, "select id from t", [["1"]])
+    becomes(server, "table t", [])
+
+
+@case
 def test_a_rule_that_stops_expiry_is_reported(site):
     server = site.start("a", *FAST)
     sql(server, "begin", f"create table t (id int, at date) {POLICY}", "create rule keep as on delete to t do instead nothing",

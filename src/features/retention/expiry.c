@@ -23,6 +23,11 @@
 #define STATEMENT_TIMEOUT "10min"
 /* How long the next thread waits for one to end, so that only slow ones run side by side. */
 #define HEAD_START_NS     INT64_C(100000000)
+/* A round gives up on a table after so many failed pieces, and the next round goes on from there.
+ */
+#define FAILURES_MAX      100
+/* How long the pieces of one table run before the other tables get their turn. */
+#define PIECES_NS         INT64_C(1000000000)
 
 /* One thread's work. */
 typedef struct Expiry {
@@ -35,15 +40,18 @@ typedef struct Expiry {
     Session *session;            /* of the running batch */
     uint64_t rows;               /* that the last batch has deleted */
     uint64_t found;              /* that it has tried to delete, if a trigger may skip some */
+    uint64_t table_rows;         /* deleted by all batches of the present table's turn */
+    bool has_run;                /* the last batch had a statement */
     Scope *scope;                /* holds this struct */
     U64Map *skipped;             /* Skipped by table */
     _Atomic Oid failed_database; /* until the job reports it */
 } Expiry;
 
-/* The rows that triggers have kept, for each of the two attempts. The next batch starts after them.
- */
+/* The oldest rows of a table that have stayed. The next batch starts after them. */
 typedef struct Skipped {
-    uint64_t rows[2];
+    uint64_t rows[ATTEMPT_PIECEWISE + 1]; /* by attempt */
+    uint32_t piece_rows;                  /* the size of the next piece; 0 before the first */
+    uint32_t failures_count;              /* of pieces */
 } Skipped;
 
 typedef struct ObjectList {
@@ -90,16 +98,18 @@ static void set_session(Expiry *self, Session *session)
 }
 
 /* One batch; is_full tells whether there may be more. */
-static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table,
-                     bool skips_kept)
+static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *database,
+                     ExpiryBatch batch)
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "expiry");
     OwnSession own = {0};
     StrBuf sql = {0};
-    uint64_t *skipped = &skipped_of(self, table)->rows[skips_kept];
+    uint64_t *skipped = &skipped_of(self, batch.table)->rows[batch.attempt];
 
+    batch.offset = *skipped;
     self->rows = self->found = 0;
+    self->has_run = false;
     TRY(own_session_open(ctx, self->node, superuser, database->name, STR("retention"),
                          &(SessionSink){.arg = self, .complete = count_rows}, &own));
     Session *session = own.session;
@@ -110,11 +120,13 @@ static Status expire(Ctx *ctx, Expiry *self, Str superuser, const Object *databa
     TRY(session_parameter(ctx, session, STR("statement_timeout"),
                           str_from(timeout ? timeout : STATEMENT_TIMEOUT)));
     set_session(self, session);
-    st = session_prepare_expiry(session, scope, (ExpiryBatch){table, skips_kept, *skipped}, &sql);
-    if (st == OK && sql.len)
+    st = session_prepare_expiry(session, scope, batch, &sql);
+    self->has_run = st == OK && sql.len;
+    if (self->has_run)
         st = own_session_query(&own, strbuf_c(&sql));
     if (st != OK)
         self->rows = self->found = 0;
+    self->table_rows += self->rows;
     *skipped += self->found - MIN(self->found, self->rows);
     error_adopt(ctx, session_ctx(session));
 done:
@@ -125,20 +137,68 @@ done:
     return st;
 }
 
-/* One row that cannot go must not keep all others. `ctx` keeps the first attempt's error. */
-static void expire_table(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table)
+/* The same without the error. Returns whether it has succeeded. */
+static bool try_expire(Expiry *self, Str superuser, const Object *database, ExpiryBatch batch)
 {
-    Ctx second;
+    Ctx ctx;
 
-    if (expire(ctx, self, superuser, database, table, false) == OK || self->is_cancelled)
-        return;
+    ctx_init(&ctx);
+    bool has_succeeded = expire(&ctx, self, superuser, database, batch) == OK;
+    ctx_free(&ctx);
+    return has_succeeded;
+}
+
+/* Deletes the rows in order, in pieces that grow while they succeed and shrink when they fail. A
+   row that fails alone is passed over. Returns whether this round should go on. */
+static bool expire_in_pieces(Expiry *self, Str superuser, const Object *database, Oid table)
+{
+    Skipped *skipped = skipped_of(self, table);
+    ExpiryBatch batch = {.table = table, .attempt = ATTEMPT_PIECEWISE};
+    uint64_t *offset = &skipped->rows[ATTEMPT_PIECEWISE];
+    int64_t end_ns = clock_mono_ns() + PIECES_NS;
+
+    /* If a piece without rows fails too, the cause is the table's, such as a lock on it. */
+    if (!try_expire(self, superuser, database, batch) || !self->has_run)
+        return false;
+    if (skipped->piece_rows == 0) {
+        skipped->piece_rows = 1;
+        *offset = node_swap_expiry_offset(self->node, table, 0);
+    }
+    do {
+        batch.limit = skipped->piece_rows;
+        if (try_expire(self, superuser, database, batch)) {
+            if (self->found < batch.limit)
+                return false;
+            skipped->piece_rows = MIN(2 * batch.limit, EXPIRY_BATCH_ROWS);
+            continue;
+        }
+        *offset += batch.limit == 1;
+        skipped->piece_rows = MAX(batch.limit / 4, 1);
+        if (++skipped->failures_count == FAILURES_MAX) {
+            node_swap_expiry_offset(self->node, table, *offset);
+            return false;
+        }
+    } while (!self->is_cancelled && clock_mono_ns() < end_ns);
+    return true;
+}
+
+/* One row that cannot go must not keep all others. `ctx` keeps the first attempt's error. Returns
+   whether there may be more to delete. */
+static bool expire_table(Ctx *ctx, Expiry *self, Str superuser, const Object *database, Oid table)
+{
+    ExpiryBatch batch = {.table = table, .attempt = ATTEMPT_PLAIN, .limit = EXPIRY_BATCH_ROWS};
+
+    if (expire(ctx, self, superuser, database, batch) == OK)
+        return is_full(self);
+    if (self->is_cancelled || !self->has_run)
+        return false;
     const char *state = error_code(&ctx->error);
-    if (strncmp(state, "23", 2) != 0 && strcmp(state, "55000") != 0) /* a constraint, a hold */
-        return;
-    ctx_init(&second);
-    if (expire(&second, self, superuser, database, table, true) != OK)
-        error_clear(&second);
-    ctx_free(&second);
+    bool may_be_referenced = /* a constraint, a hold */
+        strncmp(state, "23", 2) == 0 || strcmp(state, "55000") == 0;
+    batch.attempt = ATTEMPT_UNREFERENCED;
+    if (may_be_referenced && try_expire(self, superuser, database, batch) && self->has_run)
+        return is_full(self);
+    return !self->is_cancelled && expire_in_pieces(self, superuser, database, table);
 }
 
 static bool expire_database(Expiry *self, Scope *scope, const Object *database)
@@ -155,15 +215,17 @@ static bool expire_database(Expiry *self, Scope *scope, const Object *database)
         if (!retention_policy_in_force(catalog, scope, (const Table *)table).column ||
             catalog_partition_key(catalog, scope, table->oid))
             continue;
-        expire_table(&ctx, self, own_session_role(catalog), database, table->oid);
+        self->table_rows = 0;
+        bool has_backlog =
+            expire_table(&ctx, self, own_session_role(catalog), database, table->oid);
         Skipped *skipped = skipped_of(self, table->oid);
-        if (skipped->rows[0]) /* unless there is an error already */
+        if (skipped->rows[ATTEMPT_PLAIN]) /* unless there is an error already */
             error_raise(&ctx, E_TRIGGERED_DATA_CHANGE, "a trigger has kept %llu expired rows",
-                        (unsigned long long)skipped->rows[0]);
-        node_note_expiry(self->node, table->oid, self->rows, ctx.error.message);
+                        (unsigned long long)skipped->rows[ATTEMPT_PLAIN]);
+        node_note_expiry(self->node, table->oid, self->table_rows, ctx.error.message);
         if (ctx.error.message && !self->is_cancelled)
             self->failed_database = database->oid;
-        if (is_full(self))
+        if (has_backlog)
             has_more = true;
         else
             *skipped = (Skipped){0};

@@ -162,6 +162,36 @@ static bool may_skip_rows(const Catalog *catalog, Scope *scope, Oid table)
     return false;
 }
 
+static StrBuf *select_expired(const Catalog *catalog, Scope *scope, const Object *table,
+                              RetentionPolicy policy)
+{
+    StrBuf *rows = scope_new(scope, StrBuf);
+
+    strbuf_init_in(rows, scope);
+    strbuf_append_c(rows, "SELECT ctid FROM ");
+    append_table(rows, catalog, table);
+    strbuf_append_c(rows, " AS old");
+    append_age_test(rows, policy);
+    return rows;
+}
+
+/* Conjuncts that are false if the row `old` is held. */
+static Status describe_unheld(Keepers *k, Oid table, const char **out)
+{
+    Status st = OK;
+    ClassObjects holds = retention_holds(session_catalog(k->session), k->scope, table);
+    Str condition;
+
+    *out = "";
+    for (uint32_t i = 0; i < holds.count; i++) {
+        TRY(ddl_hold_condition(session_ctx(k->session), k->scope, k->env,
+                               (const Trigger *)holds.data[i], table, &condition));
+        *out = scope_printf(k->scope, "%s AND (%.*s) IS NOT TRUE", *out, STR_ARGS(condition));
+    }
+done:
+    return st;
+}
+
 /* Leaves `sql` empty if nothing can expire. A hold that is placed later makes the statement fail.
  */
 static Status build_batch(Session *session, Scope *scope, ExpiryBatch batch, StrBuf *sql)
@@ -171,9 +201,9 @@ static Status build_batch(Session *session, Scope *scope, ExpiryBatch batch, Str
     const Object *table = catalog_by_oid(catalog, batch.table);
     RetentionPolicy policy = retention_policy_in_force(catalog, scope, (const Table *)table);
     ClassObjects holds = retention_holds(catalog, scope, batch.table);
+    bool is_piecewise = batch.attempt == ATTEMPT_PIECEWISE;
+    const char *unheld;
     BindEnv env;
-    Str condition;
-    StrBuf *rows = scope_new(scope, StrBuf);
 
     for (uint32_t i = 0; i < holds.count; i++)
         policy.column = ((const Trigger *)holds.data[i])->when_sql.len ? policy.column : NULL;
@@ -185,31 +215,31 @@ static Status build_batch(Session *session, Scope *scope, ExpiryBatch batch, Str
                            "rule \"%s\" prevents the deletion of expired rows",
                            rule->head.object.name.ptr);
     session_bind_env(session, &env, NULL, 0);
-    strbuf_init_in(rows, scope);
-    strbuf_append_c(rows, "SELECT ctid FROM ");
-    append_table(rows, catalog, table);
-    strbuf_append_c(rows, " AS old");
-    append_age_test(rows, policy);
-    for (uint32_t i = 0; i < holds.count; i++) {
-        TRY(ddl_hold_condition(session_ctx(session), scope, &env, (const Trigger *)holds.data[i],
-                               batch.table, &condition));
-        strbuf_printf(rows, " AND (%.*s) IS NOT TRUE", STR_ARGS(condition));
-    }
+    StrBuf *rows = select_expired(catalog, scope, table, policy);
     Keepers keepers = {.session = session, .scope = scope, .env = &env, .sql = rows};
-    if (batch.skips_kept)
+    TRY(describe_unheld(&keepers, batch.table, &unheld));
+    if (!is_piecewise)
+        strbuf_append_c(rows, unheld);
+    if (batch.attempt != ATTEMPT_PLAIN)
         TRY(append_kept(&keepers, (const Table *)table, 1));
-    if (batch.skips_kept && keepers.count == 0)
+    if (batch.attempt == ATTEMPT_UNREFERENCED && keepers.count == 0)
         return OK;
-    if (may_skip_rows(catalog, scope, batch.table)) {
+    if (is_piecewise || may_skip_rows(catalog, scope, batch.table)) {
         strbuf_append_c(rows, " ORDER BY ");
         sql_quote_identifier(rows, policy.column->name);
         strbuf_printf(rows, ", ctid OFFSET %llu", (unsigned long long)batch.offset);
-        strbuf_printf(sql, "%s LIMIT %u; ", strbuf_c(rows), EXPIRY_BATCH_ROWS);
+        strbuf_printf(sql, "%s LIMIT %u; ", strbuf_c(rows), batch.limit);
+    }
+    strbuf_printf(rows, " LIMIT %u", batch.limit);
+    if (is_piecewise && holds.count) { /* a hold's condition may be what fails for some row */
+        const char *piece = strbuf_c(rows);
+        rows = select_expired(catalog, scope, table, policy);
+        strbuf_printf(rows, " AND CASE WHEN ctid IN (%s) THEN true%s END", piece, unheld);
     }
     strbuf_append_c(sql, "DELETE FROM ");
     append_table(sql, catalog, table);
     append_age_test(sql, policy);
-    strbuf_printf(sql, " AND ctid IN (%s LIMIT %u)", strbuf_c(rows), EXPIRY_BATCH_ROWS);
+    strbuf_printf(sql, " AND ctid IN (%s)", strbuf_c(rows));
 done:
     return st;
 }

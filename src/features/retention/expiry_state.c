@@ -12,17 +12,37 @@
 
 #include <stdio.h>
 
+/* REQUIRES: self->mutex. */
+static ExpiryState *state_of_locked(NodeRetention *self, Oid table)
+{
+    ExpiryState *state = u64map_get(self->expiries, table);
+
+    if (!state) {
+        state = scope_new(self->scope, ExpiryState);
+        u64map_put(self->expiries, table, state);
+    }
+    return state;
+}
+
+uint64_t node_swap_expiry_offset(Node *node, Oid table, uint64_t offset)
+{
+    NodeRetention *self = node_retention(node);
+
+    mutex_lock(&self->mutex);
+    ExpiryState *state = state_of_locked(self, table);
+    uint64_t previous = state->resume_offset;
+    state->resume_offset = offset;
+    mutex_unlock(&self->mutex);
+    return previous;
+}
+
 void node_note_expiry(Node *node, Oid table, uint64_t rows, const char *error)
 {
     NodeRetention *self = node_retention(node);
     size_t length;
 
     mutex_lock(&self->mutex);
-    ExpiryState *state = u64map_get(self->expiries, table);
-    if (!state) {
-        state = scope_new(self->scope, ExpiryState);
-        u64map_put(self->expiries, table, state);
-    }
+    ExpiryState *state = state_of_locked(self, table);
     state->run_us = clock_wall_us() - EPOCH_2000_US;
     state->rows += rows;
     snprintf(state->error, sizeof state->error, "%s", error ? error : "");

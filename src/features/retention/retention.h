@@ -16,6 +16,7 @@
 typedef struct ExpiryState {
     int64_t run_us; /* since 2000 */
     uint64_t rows;
+    uint64_t resume_offset; /* where the next round goes on passing over rows that fail */
     char error[256];
 } ExpiryState;
 

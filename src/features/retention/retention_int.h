@@ -21,18 +21,28 @@ Status session_erase(Session *session, Scope *scope);
 void erase_describe_node(Node *node, StrBuf *out);
 
 #define EXPIRY_BATCH_ROWS 5000u
+/* Each attempt follows the failure of the one before it. */
+typedef enum ExpiryAttempt {
+    ATTEMPT_PLAIN,
+    /* Leaves out the rows that foreign keys keep. There is no statement without such a key. */
+    ATTEMPT_UNREFERENCED,
+    /* Also takes the rows in order and a few at a time, to get past those whose deletion fails. */
+    ATTEMPT_PIECEWISE,
+} ExpiryAttempt;
+
 typedef struct ExpiryBatch {
     Oid table;
-    /* For a second attempt: leaves out the rows that foreign keys keep. There is no statement if
-       there is no such key. */
-    bool skips_kept;
-    uint64_t offset; /* the oldest rows, which a trigger has kept, are passed over */
+    ExpiryAttempt attempt;
+    uint64_t offset; /* so many of the oldest rows have stayed, and are passed over */
+    uint32_t limit;
 } ExpiryBatch;
 /* Gives a superuser's new session the rights of the table's owner, for good, and appends the DELETE
-   of one batch, unless no row can expire. If a trigger may skip rows, a SELECT of the batch's rows
+   of one batch, unless no row can expire. If the batch has an order, a SELECT of its rows
    precedes it. */
 Status session_prepare_expiry(Session *session, Scope *scope, ExpiryBatch batch, StrBuf *sql);
 /* `error` may be NULL. */
 void node_note_expiry(Node *node, Oid table, uint64_t rows, const char *error);
+/* Stores ExpiryState.resume_offset, and returns its previous value. */
+uint64_t node_swap_expiry_offset(Node *node, Oid table, uint64_t offset);
 
 #endif
