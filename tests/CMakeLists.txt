@@ -222,7 +222,7 @@ endif()
 
 # Logical replication, beside PostgreSQL.
 if(TARGET dbaspot)
-  foreach(test decode wal2json slots statements publisher apply chain edge sites)
+  foreach(test decode wal2json slots statements publisher apply origins chain edge sites)
     add_test(NAME "stream/${test}" COMMAND tests/stream/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("stream/${test}" PROPERTIES LABELS client TIMEOUT 600)

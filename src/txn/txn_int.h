@@ -115,6 +115,8 @@ struct Txn {
     bool shows_id;       /* see txn_show_writer_id */
     WriteSet *writes;    /* NULL until the first write */
     Str synced_key;
+    Str origin_commits; /* these two: see JournalOrigin */
+    Oid origin_table;
     SnapshotSlot *slot;
     Snapshot snapshot;
     bool has_snapshot;      /* slot published, view pinned */

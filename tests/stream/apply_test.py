@@ -66,6 +66,25 @@ def sites(program):
         yield Sites(stack, program)
 
 
+def test_full_identity_prefers_the_identical_row(program):
+    """PostgreSQL's subscriber takes any equal row, so the publisher's rows are the reference."""
+    pairs = [("numeric", "1.0", "1.00"), ("float8", "0", "-0"), ("real", "0", "-0"), ("interval", "1 day", "24:00:00"),
+             ("bpchar", "a", "a "), ("text COLLATE folded", "a", "A"), ("citext", "a", "A"), ("numeric[]", "{1.0}", "{1.00}"),
+             ("jsonb", "[1.0]", "[1.00]"), ("numrange", "[1.0,2)", "[1.00,2)"), ("pair", "(1.0,1)", "(1.00,1)"),
+             ("amount", "1.0", "1.00"), ("box", "(1,4),(0,0)", "(2,2),(0,0)")]
+    with sites(program) as s:
+        del s.subscribers["reference"]
+        s.subscribe("CREATE EXTENSION citext; CREATE TYPE pair AS (a numeric, b int); CREATE DOMAIN amount AS numeric;"
+                    "CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false);" +
+                    ";".join(f"CREATE TABLE t{i} (n int, v {kind}); {FULL.format(f't{i}')}" for i, (kind, _, _) in enumerate(pairs)))
+        s.publish(";".join(f"INSERT INTO t{i} SELECT n, x::{kind} FROM generate_series(1, 4) n, unnest(ARRAY['{a}', '{b}']) x;"
+                           f"DELETE FROM t{i} WHERE (n, concat(v) COLLATE \"C\") IN ((1, '{a}'), (2, '{b}'));"
+                           f"UPDATE t{i} SET n = -n WHERE (n, concat(v) COLLATE \"C\") IN ((3, '{a}'), (4, '{b}'))"
+                           for i, (kind, a, b) in enumerate(pairs)))
+        for i, (_, a, b) in enumerate(pairs):
+            expect_equal(s.target.rows(f"SELECT * FROM t{i} ORDER BY n"), [["-4", b], ["-3", a], ["1", b], ["2", a], ["3", b], ["4", a]])
+
+
 def test_full_identity_finds_rows_by_the_local_key(program):
     with sites(program) as s:
         s.subscribe(f"""CREATE TABLE t (k int PRIMARY KEY, mail text, body json); {FULL.format("t")};

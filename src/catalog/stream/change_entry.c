@@ -6,11 +6,14 @@
 
 #include "base/network_bytes.h"
 
-#define FORMAT 1u
+#define FORMAT             1u
+#define FORMAT_WITH_ORIGIN 2u
 
 void change_entry_encode(StrBuf *out, const ChangeEntry *entry)
 {
-    bytes_put_u8(out, FORMAT);
+    bytes_put_u8(out, entry->origin.len ? FORMAT_WITH_ORIGIN : FORMAT);
+    if (entry->origin.len)
+        bytes_put_str(out, entry->origin);
     bytes_put_u32(out, entry->database);
     bytes_put_u8(out, (uint8_t)entry->kind);
     bytes_put_u32(out, entry->rows_count);
@@ -23,12 +26,13 @@ bool change_entry_decode(Str bytes, ChangeEntry *out)
     ByteReader reader = {.rest = bytes};
     uint8_t format = bytes_take_u8(&reader);
 
+    out->origin = format == FORMAT_WITH_ORIGIN ? bytes_take_str(&reader) : STR("");
     out->database = bytes_take_u32(&reader);
     out->kind = (ChangeKind)bytes_take_u8(&reader);
     out->rows_count = bytes_take_count(&reader, 1);
     out->shape = bytes_take_str(&reader);
     out->rows = reader.rest;
-    return format == FORMAT && !reader.bad;
+    return (format == FORMAT || format == FORMAT_WITH_ORIGIN) && !reader.bad;
 }
 
 static void put_name(StrBuf *out, const Catalog *catalog, const Object *object)

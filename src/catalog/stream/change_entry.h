@@ -5,6 +5,7 @@
 // An entry is the format, the database, a ChangeKind, the number of rows, the shape, and the rows.
 // A row is a byte of FilterBits for each membership with a filter, then its old and its new values,
 // each as pgoutput's TupleData or empty. A TRUNCATE has pgoutput's option byte instead of rows.
+// In format 2, an origin follows the format.
 #ifndef DBASPOT_CATALOG_STREAM_CHANGE_ENTRY_H
 #define DBASPOT_CATALOG_STREAM_CHANGE_ENTRY_H
 
@@ -18,6 +19,7 @@ typedef struct ChangeEntry {
     ChangeKind kind;
     uint32_t rows_count;
     Str shape, rows;
+    Str origin; /* see origin.h; needs PROTOCOL_DIRECTORY_FORMAT_6 unless it is empty */
 } ChangeEntry;
 
 void change_entry_encode(StrBuf *out, const ChangeEntry *entry);

@@ -4,6 +4,7 @@
 // system_views.def.
 #include "catalog/acl.h"
 #include "catalog/postgres18/shapes.h"
+#include "catalog/stream/origin.h"
 #include "catalog/stream/publication.h"
 #include "catalog/stream/subscription.h"
 #include "catalog/view_int.h"
@@ -171,6 +172,8 @@ static bool write_subscription(void *arg, const Object *object)
                            .string = strview_make(subscription->publications[i].ptr,
                                                   subscription->publications[i].len)};
     writer_array(w, OID_TEXT, names, subscription->publications_count);
+    if (writer_is_18(w) && origin_choice(subscription) == ORIGIN_NONE)
+        writer_c(writer_override(w, "suborigin"), "none");
     writer_end(w);
     return true;
 }

@@ -4,6 +4,7 @@
 // See stream_ddl.h.
 #include "catalog/property/property.h"
 #include "catalog/stream/change_entry.h"
+#include "catalog/stream/origin.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
 #include "commands/stream/stream_ddl.h"
@@ -18,11 +19,13 @@ Status ddl_publish_truncate(Ddl *d, const Table *table, const AstTruncate *ast)
 
     if (list.count == 0)
         return OK;
-    change_entry_encode(&entry, &(ChangeEntry){table->object.database,
-                                               CHANGE_TRUNCATE,
-                                               1,
-                                               shape_encode(d->catalog, d->scope, table, &list),
-                                               {&options, 1}});
+    change_entry_encode(
+        &entry, &(ChangeEntry){table->object.database,
+                               CHANGE_TRUNCATE,
+                               1,
+                               shape_encode(d->catalog, d->scope, table, &list),
+                               {&options, 1},
+                               origin_of_change(d->txn, d->catalog, d->scope, table->object.oid)});
     Status st = txn_journal_append(d->ctx, d->txn, &(KeyPlace){0}, 1, strbuf_str(&entry));
     strbuf_free(&entry);
     return st;

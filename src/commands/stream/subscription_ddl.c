@@ -4,6 +4,8 @@
 // dropped last, since that cannot be undone. A worker (stream/) stops when its subscription
 // is locked.
 #include "base/map.h"
+#include "catalog/property/property.h"
+#include "catalog/stream/origin.h"
 #include "catalog/stream/subscription.h"
 #include "commands/acl/privilege.h"
 #include "commands/class/class_ddl.h"
@@ -11,9 +13,10 @@
 #include "foreign/connection.h"
 #include "foreign/foreign.h"
 #include "storage/export/attachment.h"
+#include "storage/format.h"
 #include "types/scalar/lsn.h"
 
-#define CHANGEABLE "slot_name, synchronous_commit, binary, streaming, disable_on_error"
+#define CHANGEABLE "slot_name, synchronous_commit, binary, streaming, disable_on_error, origin"
 
 static Status forget_progress(Ddl *d, const Object *object)
 {
@@ -51,6 +54,7 @@ Status ddl_check_unsubscribed(Ddl *d, const Object *database)
 /* The statement's own options. */
 typedef struct Steps {
     bool connects, creates_slot, copies_data;
+    bool has_copy_option;
 } Steps;
 
 static Status text_parameter(Ddl *d, const AstList *options, const char *name, Str *value)
@@ -58,6 +62,28 @@ static Status text_parameter(Ddl *d, const AstList *options, const char *name, S
     const AstOption *option = ast_option_find(options, name);
 
     return option ? ast_option_string(d->ctx, d->scope, option, value) : OK;
+}
+
+static Status apply_origin(Ddl *d, const AstList *options, Subscription *subscription)
+{
+    Status st = OK;
+    Str text = {0};
+    OriginChoice choice;
+
+    if (!ast_option_find(options, "origin"))
+        return OK;
+    TRY(text_parameter(d, options, "origin", &text));
+    TRY(origin_parse_choice(d->ctx, text, &choice));
+    if (choice == ORIGIN_NONE && !storage_has_current_format(catalog_storage(d->catalog))) {
+        st = error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                         "origin = none cannot be set during an upgrade");
+        error_hint(d->ctx, "Finalize the upgrade.");
+        goto done;
+    }
+    property_set(d->scope, &subscription->head.object, "",
+                 (Property){PROPERTY_ORIGIN, choice == ORIGIN_NONE ? "none" : "any"});
+done:
+    return st;
 }
 
 static Status apply_options(Ddl *d, const AstList *options, Subscription *subscription)
@@ -74,6 +100,7 @@ static Status apply_options(Ddl *d, const AstList *options, Subscription *subscr
     TRY(text_parameter(d, options, "slot_name", &subscription->slot));
     TRY(text_parameter(d, options, "synchronous_commit", &subscription->synchronous_commit));
     TRY(text_parameter(d, options, "lsn", &lsn));
+    TRY(apply_origin(d, options, subscription));
     if (two_phase)
         return ddl_unsupported(d, -1, "two_phase is", NULL);
     if (!foreign_lists_option("on, off, local, remote_write, remote_apply",
@@ -149,8 +176,28 @@ static Status subscribe(Ddl *d, Oid subscription, const Object *table, bool copi
     return catalog_put(d->ctx, d->catalog, &part.head.object);
 }
 
+/* A copy cannot tell the publisher's own rows from those that it got from this database. */
+static Status check_copy(Ddl *d, const Object *table, bool is_subscribed_there)
+{
+    if (!is_subscribed_there || !origin_is_republished(d->catalog, d->scope, (const Table *)table))
+        return OK;
+    error_raise(d->ctx, E_NOT_IN_PREREQUISITE_STATE,
+                "copying table \"%s\" could bring back this database's own rows", table->name.ptr);
+    error_detail(d->ctx, "The table is published here, and subscribed at the publisher.");
+    error_hint(d->ctx, "Use copy_data = false, or copy_data = true if the rows are others.");
+    return E_NOT_IN_PREREQUISITE_STATE;
+}
+
+/* The published tables, and whether a subscription at the publisher writes to them. */
+#define TABLES                                                                                   \
+    "SELECT DISTINCT schemaname, tablename, c.oid IN (SELECT srrelid FROM pg_subscription_rel) " \
+    "OR coalesce(pg_partition_root(c.oid), c.oid) IN (SELECT pg_partition_root(srrelid) FROM "   \
+    "pg_subscription_rel) "                                                                      \
+    "FROM pg_publication_tables JOIN pg_namespace n ON nspname = schemaname "                    \
+    "JOIN pg_class c ON relnamespace = n.oid AND relname = tablename WHERE pubname IN (%s)"
+
 static Status refresh_tables(Ddl *d, Connection *publisher, const Subscription *subscription,
-                             bool copies_data)
+                             Steps steps)
 {
     Status st = OK;
     Oid oid = subscription->head.object.oid;
@@ -166,19 +213,18 @@ static Status refresh_tables(Ddl *d, Connection *publisher, const Subscription *
     for (uint32_t i = 0; i < connection_rows(publisher); i++)
         ddl_notice(d, "01000", "publication \"%s\" does not exist on the publisher",
                    connection_value(publisher, i, 0));
-    TRY(connection_execute(d->ctx, publisher,
-                           scope_printf(d->scope,
-                                        "SELECT DISTINCT schemaname, tablename FROM "
-                                        "pg_publication_tables WHERE pubname IN (%s)",
-                                        names)));
+    TRY(connection_execute(d->ctx, publisher, scope_printf(d->scope, TABLES, names)));
     for (uint32_t i = 0; i < connection_rows(publisher); i++) {
         AstName name = {.schema = str_from(connection_value(publisher, i, 0)),
                         .name = str_from(connection_value(publisher, i, 1))};
         TRY(ddl_open(d, &name, (OpenSpec){.kind = OBJECT_TABLE, .lock = TABLE_ACCESS_SHARE},
                      &table));
         u64map_put(published, table->oid, published);
-        if (!subscribed_table(d->catalog, d->scope, oid, table->oid))
-            TRY(subscribe(d, oid, table, copies_data));
+        if (subscribed_table(d->catalog, d->scope, oid, table->oid))
+            continue;
+        if (steps.copies_data && !steps.has_copy_option)
+            TRY(check_copy(d, table, *connection_value(publisher, i, 2) == 't'));
+        TRY(subscribe(d, oid, table, steps.copies_data));
     }
     ClassObjects parts = class_dependents(d->catalog, d->scope, OBJECT_SUBSCRIBED_TABLE, oid);
     for (uint32_t i = 0; i < parts.count; i++) {
@@ -201,7 +247,7 @@ static Status store(Ddl *d, Subscription *subscription, Steps steps)
     TRY(attachment_require(d->ctx, d->env->storage, "connect to a publisher"));
     TRY(subscription_connect(d->ctx, d->scope, subscription, d->bind->session,
                              d->bind->server_settings, &publisher));
-    TRY(refresh_tables(d, publisher, subscription, steps.copies_data));
+    TRY(refresh_tables(d, publisher, subscription, steps));
     if (!steps.creates_slot)
         return OK;
     TRY(connection_execute(
@@ -233,6 +279,7 @@ static Status create(Ddl *d, const AstReplication *ast)
     subscription.is_enabled = steps.creates_slot = steps.copies_data = steps.connects;
     TRY(ddl_bool_parameter(d, &ast->options, "create_slot", &steps.creates_slot));
     TRY(ddl_bool_parameter(d, &ast->options, "copy_data", &steps.copies_data));
+    steps.has_copy_option = ast_option_find(&ast->options, "copy_data") != NULL;
     TRY(apply_options(d, &ast->options, &subscription));
     if (!steps.connects && (subscription.is_enabled || steps.creates_slot || steps.copies_data))
         FAIL(d->ctx, E_SYNTAX, "connect = false excludes enabled, create_slot and copy_data");
@@ -267,6 +314,7 @@ static Status alter(Ddl *d, const AstReplication *ast, Subscription subscription
     TRY(ddl_check_parameters(d, &ast->options, "subscription", parameters[ast->action]));
     TRY(ddl_bool_parameter(d, &ast->options, "refresh", &steps.connects));
     TRY(ddl_bool_parameter(d, &ast->options, "copy_data", &steps.copies_data));
+    steps.has_copy_option = ast_option_find(&ast->options, "copy_data") != NULL;
     TRY(apply_options(d, &ast->options, &subscription));
     if (subscription.is_enabled && subscription.slot.len == 0)
         FAIL(d->ctx, E_NOT_IN_PREREQUISITE_STATE, "an enabled subscription needs a slot name");

@@ -5,6 +5,7 @@
 #include "exec/modify/capture.h"
 
 #include "base/network_bytes.h"
+#include "catalog/stream/origin.h"
 #include "catalog/sync/versions.h"
 #include "sql/plan/published.h"
 #include "txn/journal/journal.h"
@@ -165,6 +166,8 @@ Status capture_rows(RowWriter *writer, ModifyKind kind, const Batch *rows)
         TRY(versions_write(self->versions, old.columns, new.columns, count));
     if (!(self->published->kinds & entry.kind))
         return OK;
+    entry.origin = origin_of_change(writer->txn, writer->worker->query->env->catalog,
+                                    writer->worker->batch, self->table->object.oid);
     uint8_t *bits = filters ? scope_alloc(writer->worker->batch, count * filters + 1) : NULL;
     TRY(check_identity(ctx, self, entry.kind));
     TRY(run_filters(writer, &new, FILTER_PASSES_NEW, bits));

@@ -21,6 +21,7 @@ typedef struct MappedColumn {
     bool is_key;         /* rows are found by it */
     const char *cast;    /* converts an old value as the local column has; may be empty */
     bool lacks_equality; /* so its text is compared */
+    bool is_exact;       /* equal values are identical */
 } MappedColumn;
 
 typedef struct Statement {
@@ -36,7 +37,9 @@ typedef struct MappedTable {
     uint64_t catalog_version; /* of what is known about the local table */
     uint64_t copied_lsn;      /* UINT64_MAX: it is not subscribed */
     const char *only;         /* "ONLY " unless the table is partitioned */
+    Oid oid;                  /* of the local table */
     bool is_unique, has_triggers;
+    bool needs_origin_choice; /* see origins_need_choice */
     uint32_t count;
     MappedColumn *columns;
     StrMap *forms;
@@ -55,11 +58,12 @@ struct Applier {
     OwnSession *own;
     Ctx *ctx;
     Oid subscription;
+    Origins *origins;
     U64Map *tables; /* by the publisher's oid */
     StrBuf sql;
 };
 
-Applier *applier_new(Scope *scope, OwnSession *own, Oid subscription)
+Applier *applier_new(Scope *scope, OwnSession *own, Oid subscription, Origins *origins)
 {
     Applier *self = scope_new(scope, Applier);
 
@@ -68,6 +72,7 @@ Applier *applier_new(Scope *scope, OwnSession *own, Oid subscription)
                       .own = own,
                       .ctx = session_ctx(own->session),
                       .subscription = subscription,
+                      .origins = origins,
                       .tables = u64map_new(scope)};
     strbuf_init_in(&self->sql, scope);
     return self;
@@ -112,6 +117,9 @@ static void map_type(const Applier *self, Scope *scope, SqlType type, MappedColu
     const TypeOps *ops = type_ops(element);
 
     column->lacks_equality = element == OID_JSON || (ops && ops->unordered);
+    column->is_exact = element == OID_BOOL || element == OID_INT2 || element == OID_INT4 ||
+                       element == OID_INT8 || element == OID_DATE || element == OID_TIMESTAMP ||
+                       element == OID_TIMESTAMPTZ || element == OID_UUID || element == OID_BYTEA;
     column->cast = "";
     if (rounds || column->lacks_equality || type_is_user(type.oid))
         column->cast =
@@ -186,6 +194,9 @@ static Status map_local_table(Applier *self, MappedTable *mapped)
         return OK;
     }
     mapped->only = catalog_partition_key(catalog, self->scratch, table->oid) ? "" : "ONLY ";
+    mapped->oid = table->oid;
+    mapped->needs_origin_choice =
+        origins_need_choice(self->origins, self->scratch, (const Table *)table);
     mapped->has_triggers = has_triggers(catalog, self->scratch, table->oid);
     TRY(map_columns(self, (const Table *)table, mapped));
     TRY(progress_get(self->ctx, catalog, part->head.object.oid, &mapped->copied_lsn));
@@ -244,6 +255,30 @@ static uint32_t put_conditions(StrBuf *sql, const MappedTable *table, const char
     return params;
 }
 
+/* Values can be equal without being identical, as 1.0 and 1.00 are. The row that prints as the
+   publisher's comes first. There may be none, if the local types differ. */
+static void put_preference(StrBuf *sql, const MappedTable *table, const char *bits)
+{
+    const char *separator = " ORDER BY pg_catalog.concat(";
+    uint32_t params = 0;
+    size_t start = sql->len;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        const MappedColumn *column = &table->columns[i];
+
+        if (!(bits[i] & FORM_EQUALS))
+            continue;
+        params++;
+        if (column->is_exact)
+            continue;
+        connection_append_quoted(sql, separator, column->name, '"');
+        strbuf_printf(sql, ") COLLATE \"C\" = pg_catalog.concat($%u%s)", params, column->cast);
+        separator = " AND pg_catalog.concat(";
+    }
+    if (sql->len > start)
+        strbuf_append_c(sql, " DESC");
+}
+
 static void put_statement(StrBuf *sql, const MappedTable *table, const char *form)
 {
     const char *bits = form + 1, *separator = *form == 'I' ? " (" : " SET ";
@@ -276,6 +311,7 @@ static void put_statement(StrBuf *sql, const MappedTable *table, const char *for
     /* Of equal rows, only one changes. */
     strbuf_printf(sql, " AND ctid = (SELECT ctid FROM %s%s", table->only, table->sql_name);
     put_conditions(sql, table, bits);
+    put_preference(sql, table, bits);
     strbuf_append_c(sql, " LIMIT 1)");
 }
 
@@ -391,6 +427,8 @@ static Status apply_row(Applier *self, char type, ByteReader *message, uint64_t 
     TRY(map_local_table(self, table));
     if (final_lsn < table->copied_lsn)
         return OK;
+    if (table->needs_origin_choice)
+        TRY(origins_check_first_hand(self->ctx, self->origins, table->sql_name));
     const Value *old = take_tuple(self, table, message);
     const Value *new = has_two &&bytes_take_u8(message) ? take_tuple(self, table, message) : old;
     char *form = scope_alloc(self->scratch, table->count + 1);
@@ -401,6 +439,7 @@ static Status apply_row(Applier *self, char type, ByteReader *message, uint64_t 
         bits = choose_form(table, old, new, true, form);
     if (message->bad || (type != 'I' && !(bits & (FORM_EQUALS | FORM_IS_NULL))))
         return malformed(self->ctx);
+    TRY(origins_mark_writes(self->origins, table->oid));
     TRY(nested_begin_change(self->own->session));
     st = run_form(self, table, form, old, new);
     nested_end_change(self->own->session);
@@ -419,15 +458,30 @@ static Status apply_truncate(Applier *self, ByteReader *message, uint64_t final_
         if (!table || message->bad)
             return malformed(self->ctx);
         TRY(map_local_table(self, table));
-        if (final_lsn >= table->copied_lsn)
-            strbuf_printf(&self->sql, "%s %s%s", self->sql.len ? "," : "TRUNCATE", table->only,
-                          table->sql_name);
+        if (final_lsn < table->copied_lsn)
+            continue;
+        if (table->needs_origin_choice)
+            TRY(origins_check_first_hand(self->ctx, self->origins, table->sql_name));
+        strbuf_printf(&self->sql, "%s %s%s", self->sql.len ? "," : "TRUNCATE", table->only,
+                      table->sql_name);
     }
     if (self->sql.len && (options & TRUNCATE_RESTARTS_IDENTITY))
         strbuf_append_c(&self->sql, " RESTART IDENTITY");
+    TRY(origins_mark_writes(self->origins, OID_INVALID));
     TRY(own_session_query(self->own, strbuf_c(&self->sql)));
 done:
     return st;
+}
+
+static Status take_origin(const Applier *self, ByteReader *message, uint64_t final_lsn)
+{
+    bytes_take_u64(message); /* its position there */
+    Str origin = network_take_text(message);
+
+    if (message->bad)
+        return malformed(self->ctx);
+    origins_receive(self->origins, origin, final_lsn + 1);
+    return OK;
 }
 
 Status applier_apply(Applier *self, Str message, uint64_t final_lsn)
@@ -441,10 +495,10 @@ Status applier_apply(Applier *self, Str message, uint64_t final_lsn)
     case 'R': return map_table(self, &reader);
     case 'I':
     case 'U':
-    case 'D': return apply_row(self, type, &reader, final_lsn);
-    case 'T': return apply_truncate(self, &reader, final_lsn);
-    case 'O': /* an origin, or a type's name */
-    case 'Y': return OK;
+    case 'D': return self->origins->is_skipped ? OK : apply_row(self, type, &reader, final_lsn);
+    case 'T': return self->origins->is_skipped ? OK : apply_truncate(self, &reader, final_lsn);
+    case 'O': return take_origin(self, &reader, final_lsn);
+    case 'Y': return OK; /* a type's name */
     default: return malformed(self->ctx);
     }
 }

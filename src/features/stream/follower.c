@@ -126,6 +126,7 @@ static Status take_change(Ctx *ctx, Following *self, ByteReader *message)
     if (type == 'B') {
         self->final_lsn = network_take_uint(message, 8);
         self->lone_lsn = self->group_ns ? 0 : self->final_lsn;
+        origins_receive(follower->origins, STR(""), self->final_lsn + 1);
         return begin_group(ctx, self);
     }
     if (type == 'C') {
@@ -203,12 +204,15 @@ static Status start(Ctx *ctx, Scope *scope, Following *self)
     TRY(subscription_connect(ctx, scope, subscription, NULL,
                              session_settings(self->follower->own.session), &self->publisher));
     TRY(check_slot(ctx, scope, self));
+    TRY(origins_meet_publisher(ctx, self->follower->origins, self->publisher));
     for (uint32_t i = 0; i < subscription->publications_count; i++)
         connection_append_quoted(&names, i ? "," : "", subscription->publications[i], '"');
     strbuf_init_in(command, scope);
     strbuf_printf(
-        command, "START_REPLICATION SLOT \"%s\" LOGICAL %s (proto_version '1', publication_names '",
-        str_to_c(scope, subscription->slot), lsn_text(scope, self->done_lsn));
+        command,
+        "START_REPLICATION SLOT \"%s\" LOGICAL %s (proto_version '1', %spublication_names '",
+        str_to_c(scope, subscription->slot), lsn_text(scope, self->done_lsn),
+        origins_stream_options(self->follower->origins));
     for (size_t i = 0; i < names.len; i++) /* its strings have no backslash escapes */
         strbuf_append(command, names.ptr[i] == '\'' ? "''" : &names.ptr[i],
                       1 + (names.ptr[i] == '\''));
@@ -232,6 +236,7 @@ static Status configure(Ctx *ctx, Session *session)
         {"statement_timeout", "0"},
         {"transaction_timeout", "0"},
         {"intervalstyle", "postgres"},
+        {"extra_float_digits", "1"}, /* rows are also compared as text */
     };
     Status st = OK;
 
@@ -243,13 +248,14 @@ static Status configure(Ctx *ctx, Session *session)
 Status follower_run(Ctx *ctx, Scope *scope, Follower *self)
 {
     Status st = OK;
-    Following stream = {.follower = self,
-                        .applier =
-                            applier_new(scope, &self->own, self->subscription->head.object.oid)};
+    Following stream = {.follower = self};
     Str data;
 
     self->has_failed_here = false;
     TRY(configure(ctx, self->own.session));
+    TRY(origins_open(ctx, scope, self->own.session, self->subscription, &self->origins));
+    stream.applier =
+        applier_new(scope, &self->own, self->subscription->head.object.oid, self->origins);
     TRY(follower_copy_tables(ctx, scope, self));
     TRY(start(ctx, scope, &stream));
     for (;;) {

@@ -10,6 +10,7 @@
 typedef struct Follower {
     const Subscription *subscription;
     OwnSession own;
+    Origins *origins; /* of the attempt */
     /* Until this position each transaction commits by itself, so that one which fails keeps no
        earlier one back. */
     uint64_t careful_lsn;

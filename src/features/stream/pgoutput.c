@@ -8,6 +8,7 @@
 #include "base/network_bytes.h"
 #include "catalog/external/external.h"
 #include "catalog/security/policy.h"
+#include "catalog/stream/origin.h"
 #include "features/stream/message.h"
 #include "foreign/foreign.h"
 #include "monitor/activity.h"
@@ -40,6 +41,10 @@ struct Output {
     Oid role;
     TableFilter selects; /* may be NULL */
     const void *selects_arg;
+    OriginChoice origins;
+    bool sends_origins; /* the option dbaspot_origins */
+    Str origin;         /* of the entry at hand */
+    StrBuf sent_origin; /* the last one in the open transaction */
 };
 
 static void clear_cache(Output *self)
@@ -59,6 +64,7 @@ Status pgoutput_open(Ctx *ctx, Scope *scope, const Catalog *catalog,
     *self = (Output){
         .cache = scope_open(scope, "shapes"), .publications = strmap_new(scope), .out = messages};
     strbuf_init_in(&self->truncated, scope);
+    strbuf_init_in(&self->sent_origin, scope);
     clear_cache(self);
     for (uint32_t i = 0; i < options->options_count; i++) {
         AstSenderOption option = options->options[i];
@@ -66,6 +72,10 @@ Status pgoutput_open(Ctx *ctx, Scope *scope, const Catalog *catalog,
             version = option.value;
         else if (str_is(option.name, "publication_names"))
             list = option.value;
+        else if (str_is(option.name, "origin"))
+            TRY(origin_parse_choice(ctx, option.value, &self->origins));
+        else if (str_is(option.name, "dbaspot_origins"))
+            self->sends_origins = str_is(option.value, "on");
         else if (str_is(option.name, "two_phase") && !str_is(option.value, "off") &&
                  !str_is(option.value, "false"))
             FAIL(ctx, E_FEATURE_NOT_SUPPORTED, "two-phase decoding is not supported");
@@ -216,11 +226,25 @@ static void describe(Output *self, Target *target)
     u64map_put(self->described, target->as->table, target);
 }
 
+/* Unlike PostgreSQL's Origin message, this one can come before any change of a transaction. */
+static void put_origin(Output *self)
+{
+    if (!self->sends_origins || str_equal(self->origin, strbuf_str(&self->sent_origin)))
+        return;
+    begin_message(self, 'O');
+    network_put_uint(self->out, 0, 8);
+    network_put_text(self->out, self->origin);
+    end_message(self);
+    strbuf_clear(&self->sent_origin);
+    strbuf_append_str(&self->sent_origin, self->origin);
+}
+
 /* What must precede a change. */
 static void introduce(Output *self, Target *target, Timestamp ts)
 {
     if (self->ts == 0) {
         self->ts = ts;
+        strbuf_clear(&self->sent_origin);
         begin_message(self, 'B');
         network_put_uint(self->out, ts - 1, 8);
         put_commit_time(self);
@@ -228,6 +252,7 @@ static void introduce(Output *self, Target *target, Timestamp ts)
         end_message(self);
     }
     ASSERT(self->ts == ts);
+    put_origin(self);
     if (u64map_get(self->described, target->as->table) != target)
         describe(self, target);
 }
@@ -306,6 +331,8 @@ Status pgoutput_entry(Ctx *ctx, Output *self, const ChangeEntry *entry, Timestam
     bool truncates = entry->kind == CHANGE_TRUNCATE;
     char options = (char)(truncates ? bytes_take_u8(&rows) : 0);
 
+    if (entry->origin.len && self->origins == ORIGIN_NONE)
+        return OK;
     if (!target)
         TRY(add_target(ctx, self, entry->shape, &target));
     if (!(target->kinds & entry->kind))
@@ -313,8 +340,10 @@ Status pgoutput_entry(Ctx *ctx, Output *self, const ChangeEntry *entry, Timestam
     const Object *table = self->catalog ? catalog_by_oid(self->catalog, target->as->table) : NULL;
     if (table)
         TRY(row_security_refuse(ctx, self->catalog, self->role, table, "a change stream"));
-    if (!truncates || options != self->truncate_options)
+    if (!truncates || options != self->truncate_options ||
+        (self->sends_origins && !str_equal(entry->origin, strbuf_str(&self->sent_origin))))
         flush_truncate(self);
+    self->origin = entry->origin;
     self->lsn = ts - 1 - rows_after - entry->rows_count;
     if (truncates) {
         introduce(self, target, ts);

@@ -3,6 +3,7 @@
 // The feature's table, and the life cycle of its state.
 // See stream.h.
 #include "features/stream/stream_int.h"
+#include "os/random.h"
 
 #include "monitor/replication.h"
 
@@ -17,13 +18,13 @@ uint64_t stream_journal_bytes(const Node *node)
     return stream_node(node)->journal_bytes;
 }
 
-static Status open_node(Ctx *ctx UNUSED, Node *node, void **out)
+static Status open_node(Ctx *ctx, Node *node, void **out)
 {
     StreamNode *self = *out = scope_new(node->scope, StreamNode);
 
     self->slots = slots_new(node->scope);
     self->subscriptions = workers_new(node->scope, node);
-    return OK;
+    return random_entropy(ctx, &self->memory_timeline, sizeof self->memory_timeline);
 }
 
 static void on_event(Session *session, void *state, FeatureEvent event)

@@ -14,6 +14,7 @@ typedef struct StreamNode {
     SubscriptionWorkers *subscriptions;
     _Atomic uint64_t journal_bytes;
     _Atomic bool changes_all_tables; /* all_tables.c */
+    uint64_t memory_timeline;        /* origins.c */
 } StreamNode;
 
 typedef struct StreamSession {

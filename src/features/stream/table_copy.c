@@ -92,8 +92,8 @@ static Status describe(Ctx *ctx, Scope *scope, const Follower *self, Connection 
     for (Str list = str_from(connection_value(publisher, 0, 0)), column;
          ident_next(scope, &list, &column);)
         connection_append_quoted(&sql, sql.len ? ", " : "(", column, '"');
-    statements[1] = scope_printf(scope, "BEGIN; COPY %s %s%s FROM STDIN", strbuf_c(&name),
-                                 strbuf_c(&sql), sql.len ? ")" : "");
+    statements[1] = scope_printf(scope, "COPY %s %s%s FROM STDIN", strbuf_c(&name), strbuf_c(&sql),
+                                 sql.len ? ")" : "");
 done:
     strbuf_free(&sql);
     strbuf_free(&name);
@@ -158,6 +158,9 @@ static Status copy_table(Ctx *ctx, Scope *scope, Follower *self, Connection *pub
         TRY(read_files(ctx, scope, self, publisher, table, &after));
         is_unchanged = strcmp(before, after) == 0;
         if (is_unchanged) {
+            TRY(follower_adopt(ctx, self, own_session_query(&self->own, "BEGIN")));
+            origins_receive(self->origins, STR(""), lsn);
+            TRY(follower_adopt(ctx, self, origins_mark_writes(self->origins, table_oid)));
             TRY(copy_rows(ctx, self, publisher, statements));
             TRY(follower_commit(ctx, self, part, lsn));
         }
@@ -185,9 +188,11 @@ Status follower_copy_tables(Ctx *ctx, Scope *scope, Follower *self)
         TRY(progress_get(ctx, catalog, parts.data[i]->object.oid, &copied_lsn));
         if (copied_lsn || !((const SubscribedTable *)parts.data[i])->copies_data)
             continue;
-        if (!publisher)
+        if (!publisher) {
             TRY(subscription_connect(ctx, own, self->subscription, NULL,
                                      session_settings(self->own.session), &publisher));
+            TRY(origins_meet_publisher(ctx, self->origins, publisher));
+        }
         TRY(copy_table(ctx, own, self, publisher, parts.data[i]->object.oid,
                        parts.data[i]->parent));
     }

@@ -22,6 +22,17 @@ Status txn_journal_append(Ctx *ctx, Txn *txn, const KeyPlace *near, uint32_t row
     return txn->manager->remote.ops->journal(ctx, txn_remote(txn), near, &op);
 }
 
+void txn_journal_set_origin(Txn *txn, JournalOrigin origin)
+{
+    txn->origin_commits = origin.commits;
+    txn->origin_table = origin.table;
+}
+
+JournalOrigin txn_journal_origin(const Txn *txn)
+{
+    return (JournalOrigin){txn->origin_commits, txn->origin_table};
+}
+
 typedef struct Side {
     Str keys[STEP_ENTRIES], rows[STEP_ENTRIES];
     uint32_t at, count;

@@ -11,6 +11,16 @@
    written, the entry is stored in that row's set. */
 Status txn_journal_append(Ctx *ctx, Txn *txn, const KeyPlace *near, uint32_t rows, Str entry);
 
+/* The replicated change that a subscription's transaction is applying. */
+typedef struct JournalOrigin {
+    Str commits; /* see catalog/stream/origin.h; empty: none */
+    Oid table;   /* that the change is for; 0: several */
+} JournalOrigin;
+
+/* The text must stay valid while the transaction writes. */
+void txn_journal_set_origin(Txn *txn, JournalOrigin origin);
+JournalOrigin txn_journal_origin(const Txn *txn);
+
 typedef struct JournalEntry {
     Str key, bytes;
     Timestamp ts;
