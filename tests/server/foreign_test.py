@@ -34,7 +34,7 @@ SPELLINGS = [
 AMBIGUOUS = [
     ("d\n01/02/2024\n", "order of day and month", "date_order => 'DMY'", ["2024-02-01"]),
     ("a;b\nx;1.234\n", "decimal separator", "decimal_separator => ','", ["x", "1234"]),
-    ("a,b;c\nd,e;f\n", "delimiter is ambiguous", "delimiter => ';'", ["d,e", "f"]),
+    ("a,b;c\nd,e;f\n", "delimiter is ambiguous", "delimiter => ';', header => true", ["d,e", "f"]),
     ("price\n1,5\n2,5\n", "fewer fields", "delimiter => ';'", ["1.5"]),
     ("mail\nМосква@a.ru\n".encode("cp1251"), "line 2", "encoding => 'WIN1251'", ["Москва@a.ru"]),
     ("name\rX\rKöln\r".encode("cp1252"), "line 3", "encoding => 'WIN1252'", ["X"]),
@@ -100,7 +100,7 @@ def test_ambiguous_and_damaged_files_name_the_cause(server):
         for content, words, option, row in AMBIGUOUS:
             fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
             gives(c, f"SELECT * FROM read_csv({write(server, content)}, {option}) LIMIT 1", row)
-        for content, words in [("", "is empty"), ("a,b\n1,2\n3\n4,5\n", "line 3"), (b"a\0b", "22021"),
+        for content, words in [("", "is empty"), ("a,b\n1,2\n3\n4,5\n", "line 3"), (b"name,city\na\0b,c", "22021"),
                                (gzip.compress(PLAIN.encode())[:-9], "truncated")]:
             fails(c, f"SELECT * FROM read_csv({write(server, content)})", words)
         fails(c, f"SELECT * FROM read_csv({write(server, PLAIN)}, nonsense => 1)", "42883")

@@ -116,22 +116,24 @@ static bool excludes_words(const Forms *column)
 }
 
 /* Half of the fields or more must be usual names, in columns whose values are not. One such name
-   could be chance, so it counts only in a row of lower case above capitalized values. */
+   could be chance, so it counts only above a column that is mostly figures, or in a row of lower
+   case above capitalized values. */
 static bool has_usual_names(const Forms *top, const Forms *below, uint32_t width)
 {
     uint32_t names = 0, filled = 0, lower_case = 0;
-    bool is_above_capitals = false;
+    bool is_above_capitals = false, is_above_figures = false;
 
     for (uint32_t i = 0; i < width; i++) {
         filled += top[i].filled;
         lower_case += top[i].lower_case;
         names += top[i].column_names && DIRTY_ROWS_MIN * below[i].column_names <= below[i].filled;
+        is_above_figures |= top[i].column_names && 2 * below[i].figures > below[i].filled;
         is_above_capitals |=
             top[i].filled && below[i].filled && below[i].capitalized == below[i].filled;
     }
     if (names == 0 || 2 * names < filled)
         return false;
-    return names > 1 || (lower_case == filled && is_above_capitals);
+    return names > 1 || is_above_figures || (lower_case == filled && is_above_capitals);
 }
 
 /* Data frames write their row numbers under a blank caption. */
@@ -166,7 +168,7 @@ static bool has_serial_names(const CsvHead *head, uint32_t at)
 
     for (uint32_t row = at + 1; has && row < head->count; row++) {
         record = csv_head_record(head, row);
-        bool is_alike = true;
+        bool is_alike = record->count == head->width;
         for (uint32_t i = 0; i < record->count; i++)
             is_alike &= str_trim(record->fields[i].text).len == length;
         has = !is_alike && !is_series(record);
