@@ -6,6 +6,7 @@
 #include "sql/bind/analytic/analytic.h"
 #include "sql/bind/bind_stored.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/lex/lexer.h"
 #include "sql/plan/asof.h"
 #include "sql/stored/capture.h"
 
@@ -70,7 +71,7 @@ static bool find_visible_name(void *arg, AstNode **node)
     return find_name(arg, node) && (ast_is(*node, AST_JOIN) || ast_is(*node, AST_TABLE_SAMPLE));
 }
 
-Status bind_reread_asof_alias(Binder *b, Level *level, const AstJoin *ast, const AstJoin **out)
+static Status reread(Binder *b, Level *level, const AstJoin *ast, const AstJoin **out)
 {
     Status st = OK;
     const AstNode *last = last_item(ast->left);
@@ -100,4 +101,40 @@ Status bind_reread_asof_alias(Binder *b, Level *level, const AstJoin *ast, const
     *out = join;
 done:
     return st;
+}
+
+/* Whether the text has ASOF between an item and JOIN, without AS, and qualifies nothing with it. */
+static bool has_unused_bare_alias(Str text)
+{
+    Lexer lexer = {.text = text};
+    Token before = {0}, token = lexer_next(&lexer);
+    bool found = false;
+
+    while (token.kind != TOKEN_END && token.kind != TOKEN_INVALID) {
+        Token next = lexer_next(&lexer);
+
+        if (token_is(token, "asof") && token_is(next, "."))
+            return false;
+        found |= token_is(token, "asof") && !token_is(before, "as") &&
+                 (token_is(next, "join") || token_is(next, "left") || token_is(next, "inner"));
+        before = token;
+        token = next;
+    }
+    return found;
+}
+
+/* An as-of join that was read as an ordinary one would give other rows without any sign. */
+Status bind_reread_asof_alias(Binder *b, Level *level, const AstJoin *ast, const AstJoin **out)
+{
+    Status st = reread(b, level, ast, out);
+
+    if (st != OK || (*out)->asof || b->stored ||
+        (ast->on == NULL && ast->using_columns.count == 0) ||
+        !str_is(capture_item_name(last_item(ast->left)), "asof") ||
+        !has_unused_bare_alias(b->env->text))
+        return st;
+    error_raise(b->ctx, E_SYNTAX, "ASOF could be an alias or the kind of the join");
+    error_hint(b->ctx,
+               "For an as-of join, give the left side an alias. For an alias, write AS asof.");
+    return E_SYNTAX;
 }
