@@ -4,6 +4,7 @@
 // meets a lock is rolled back and tried again, as its input cannot be read twice. See copy_in.h.
 #include "copy/copy_in.h"
 
+#include "sql/bind/stream/copied.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/recheck.h"
 #include "sql/plan/row_order.h"
@@ -18,13 +19,17 @@ static Status bind_default(CopyIn *copy, BindEnv env, uint32_t at)
     const Column *column = &copy->table->columns[at];
     AstNode *ast;
 
-    if (column->generated != GENERATED_STORED)
-        return sql_bind_default(copy->ctx, copy->scope, &env, column, &copy->defaults[at]);
-    env.text = catalog_column_default(env.catalog, column);
-    env.stored = true;
-    TRY(sql_parse_expr(copy->ctx, copy->scope, env.text, &ast));
-    TRY(sql_bind_expr(copy->ctx, copy->scope, &env, ast, copy->table, column->type,
-                      &copy->defaults[at]));
+    env = copied_env(env, copy->table);
+    if (column->generated == GENERATED_STORED) {
+        env.text = catalog_column_default(env.catalog, column);
+        env.stored = true;
+        TRY(sql_parse_expr(copy->ctx, copy->scope, env.text, &ast));
+        TRY(sql_bind_expr(copy->ctx, copy->scope, &env, ast, copy->table, column->type,
+                          &copy->defaults[at]));
+    } else {
+        TRY(sql_bind_default(copy->ctx, copy->scope, &env, column, &copy->defaults[at]));
+    }
+    TRY(copied_confine(copy->ctx, &env, copy->table, copy->defaults[at]));
 done:
     return st;
 }

@@ -7,6 +7,7 @@
 #include "catalog/types/domain.h"
 #include "func/elements.h"
 #include "func/quote.h"
+#include "sql/bind/stream/copied.h"
 #include "sql/parse/parse.h"
 
 #define SHOWN_BYTES_MAX 100
@@ -35,8 +36,11 @@ static Status bind_column(CopyScreen *screen, Scope *scope, BindEnv env, uint32_
     AstNode *cast;
 
     if (screen->in.options->default_marker.ptr &&
-        (column_is_identity(column) || catalog_column_default(env.catalog, column).len))
+        (column_is_identity(column) || catalog_column_default(env.catalog, column).len)) {
+        env = copied_env(env, screen->in.table);
         TRY(sql_bind_default(screen->ctx, scope, &env, column, &screen->defaults[at]));
+        TRY(copied_confine(screen->ctx, &env, screen->in.table, screen->defaults[at]));
+    }
     if (!screen->in.options->skips_errors || column->domain == OID_INVALID)
         return OK;
     strbuf_init_in(text, scope);

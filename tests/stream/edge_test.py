@@ -307,6 +307,36 @@ def test_definitions_run_without_a_superuser(program):
         expect_equal(sync(edge).rows("SELECT a, tableowner FROM s.t, pg_tables WHERE tablename = 't'"), [["3", "app"]])
 
 
+def test_the_centres_expressions_do_not_get_a_writers_rights(program):
+    functions = """CREATE TABLE private (v text); INSERT INTO private VALUES ('secret');
+        CREATE FUNCTION who() RETURNS text STABLE LANGUAGE sql AS 'SELECT current_user::text';
+        CREATE FUNCTION who_of(int) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT public.who() || $1';
+        CREATE FUNCTION peek() RETURNS text LANGUAGE sql AS 'SELECT v FROM private';"""
+    refused = {"reload": "pg_reload_conf()", "setting": "current_setting('edge_of')", "config": "set_config('a.b', 'c', false)",
+               "reader": "peek()"}
+    with lone_node(program) as centre:
+        centre.rows(functions + TABLE.format("first", "columns") + GRANT)
+        edge = new_edge(centre)
+        edge.rows(functions)
+        centre.rows("""CREATE TABLE t (k int PRIMARY KEY, a text DEFAULT who(), b text DEFAULT current_user,
+            c text GENERATED ALWAYS AS (who_of(k)) STORED, d text DEFAULT current_setting('app.name', true),
+            e uuid DEFAULT gen_random_uuid(), f timestamptz DEFAULT now(), CHECK (who() <> 'postgres')) WITH (multi_writer = columns);"""
+                    + "".join(f"CREATE TABLE {name} (k int PRIMARY KEY, v text DEFAULT {call}) WITH (multi_writer = columns);"
+                              for name, call in refused.items()) + "GRANT ALL ON ALL TABLES IN SCHEMA public TO shop")
+        wait_for(lambda: len(edge.rows("SELECT 1 FROM pg_tables WHERE tableowner = 'dbaspot_edge'")) == 6, "the tables", 20)
+        with offline(sync(edge)).connect() as client:
+            client.rows("SET app.name = 'till'; INSERT INTO t VALUES (1); UPDATE t SET a = DEFAULT")
+            client.send(wire.query("COPY t (k) FROM STDIN") + wire.message("d", b"2\n") + wire.message("c"))
+            expect_equal(wire.error_of(client.until_ready()), None)
+            expect_equal(client.rows("SELECT a, b, c, d FROM t ORDER BY k"),
+                         [["dbaspot_edge", "postgres", f"dbaspot_edge{k}", "till"] for k in (1, 2)])
+            for name in refused:
+                expect_error(client, f"INSERT INTO {name} VALUES (1)", "42501")
+            client.rows("CREATE ROLE app; ALTER TABLE t OWNER TO app; GRANT SELECT ON private TO dbaspot_edge")
+            expect_equal(client.rows("INSERT INTO t VALUES (3) RETURNING a"), [["app"]])
+            expect_equal(client.rows("INSERT INTO reader VALUES (1) RETURNING v"), [["secret"]])
+
+
 def test_an_edges_own_triggers_run_as_their_functions_owners(program):
     """As they ran as a superuser in the last release, they need no grants. Nobody gains rights by naming another's function."""
     log = "CREATE FUNCTION {}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO {} VALUES (TG_NAME, current_user); RETURN NEW; END';"

@@ -24,6 +24,10 @@
 #define PROPERTY_BORROWED  "borrowed"
 /* Starts the comment of a check that an edge has copied. The centre's definition follows. */
 #define CENTRES_CHECK      "From the centre: "
+/* Starts the comment of the primary key of a table that an edge syncs. */
+#define CENTRES_KEY        "From site "
+/* Owns what an edge has copied from its centre. */
+#define EDGE_ROLE          "dbaspot_edge"
 
 typedef enum SyncRowKind {
     SYNC_ROW_CONFLICT = 'c', /* table, hash: time, key, record, rejection */

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "catalog/acl.h"
 #include "catalog/security/tenant.h"
+#include "catalog/sync/versions.h"
 #include "catalog/system_views.h"
 #include "features/edge/edge_int.h"
 #include "features/edge/schema.h"

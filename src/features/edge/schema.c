@@ -261,7 +261,7 @@ static bool is_prefix(ColumnRows edge, ColumnRows centre)
 
 static const char *site_comment(const Planner *p)
 {
-    return scope_printf(p->scope, "From site %016llx, table ",
+    return scope_printf(p->scope, CENTRES_KEY "%016llx, table ",
                         (unsigned long long)p->schemas->centre_site);
 }
 

@@ -8,8 +8,6 @@
 #include "sync/message.h"
 
 /* Owns the synced tables and runs their definitions, unless the database is a tenant's. */
-#define EDGE_ROLE "dbaspot_edge"
-
 /* A row for each column, and for each check, of the multi-writer tables that the role can read; all
    values are text. */
 extern const char edge_columns_query[], edge_checks_query[];

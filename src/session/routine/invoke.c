@@ -53,6 +53,15 @@ static bool runs_as_owner(const Invocation *invocation, const Routine *routine)
             !property_is_true(&invocation->trigger->trigger->head.object, PROPERTY_BORROWED));
 }
 
+/* The role that the routine runs as; 0: the caller. */
+static Oid role_of(const Invocation *invocation, const Routine *routine)
+{
+    if (runs_as_owner(invocation, routine))
+        return routine->head.object.owner;
+    return invocation->call->role == invocation->session->role ? OID_INVALID
+                                                               : invocation->call->role;
+}
+
 /* The routine would decide by old rows, which may grant what has since been revoked. Within a
    policy it reads the present. */
 static Status check_past_as_owner(Session *session, const Object *routine)
@@ -76,15 +85,18 @@ static Status run_configured(Invocation *invocation, const Compiled *compiled)
     Str *lasting = scope_new_array(invocation->scope, Str, routine->settings_count + 1);
     Oid caller = session->role;
     bool restricted = session->role_state.restricted;
-    bool switches = runs_as_owner(invocation, routine);
+    Oid role = role_of(invocation, routine);
+    bool switches = role != OID_INVALID;
     uint32_t applied = 0;
 
     if (switches && (st = check_past_as_owner(session, &routine->head.object)) != OK)
         return st;
     invocation->frame.may_commit = false;
     invocation->frame.invoker = switches ? caller : OID_INVALID;
+    if (switches && invocation->call->role) /* the centre must not act in the writer's name */
+        invocation->frame.invoker = invocation->call->role;
     if (switches)
-        session_switch_role(session, routine->head.object.owner, true);
+        session_switch_role(session, role, true);
     for (; applied < routine->settings_count; applied++) {
         const RoutineSetting *setting = &routine->settings[applied];
         saved[applied] = save_setting(session->settings, invocation->scope, setting->name);
@@ -115,7 +127,7 @@ static Status run_body(Invocation *invocation, const Compiled *compiled)
 {
     const Routine *routine = compiled->call->routine;
 
-    if (runs_as_owner(invocation, routine) || routine->settings_count)
+    if (role_of(invocation, routine) || routine->settings_count)
         return run_configured(invocation, compiled);
     return compiled->language->run(invocation, compiled->body);
 }

@@ -4,6 +4,7 @@
 // defaults and SET lists have had their say. One thread.
 #include "sql/bind/expr/strict.h"
 #include "sql/bind/query_int.h"
+#include "sql/bind/stream/copied.h"
 #include "sql/plan/recheck.h"
 
 static bool has_generated(const Table *table)
@@ -31,15 +32,19 @@ Status bind_generated_value(Binder *b, const Table *table, uint32_t at, Expr *co
     Status st = OK;
     const Column *column = &table->columns[at];
     Level *level = scope_new(b->scope, Level);
+    bool keeps_calls = b->keeps_calls;
 
     level_init(level, NULL);
     RangeItem *item = bind_add_item(b, level, table->object.name, table->columns_count);
     item->table = table; /* for tableoid */
     for (uint32_t i = 0; i < table->columns_count; i++)
         item->columns[i] = (RangeColumn){.name = table->columns[i].name, .expr = row[i]};
+    b->keeps_calls |= copied_needs_confining(b->env, table);
     TRY(bind_stored_expr(b, level, CLAUSE_CHECK, column->default_sql, out));
     TRY(bind_assign_stored(b, column, out));
+    TRY(copied_confine(b->ctx, b->env, table, *out));
 done:
+    b->keeps_calls = keeps_calls;
     return st;
 }
 

@@ -11,6 +11,7 @@
 #include "sql/bind/expr/strict.h"
 #include "sql/bind/partition/partition.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/stream/copied.h"
 #include "sql/bind/stream/published.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/parse/parse.h"
@@ -269,6 +270,16 @@ done:
     return st;
 }
 
+static Status bind_check(Binder *b, Level *level, const Table *table, Str sql, Expr **out)
+{
+    bool keeps_calls = b->keeps_calls;
+
+    b->keeps_calls |= copied_needs_confining(b->env, table);
+    Status st = bind_stored_expr(b, level, CLAUSE_CHECK, sql, out);
+    b->keeps_calls = keeps_calls;
+    return st == OK ? copied_confine(b->ctx, b->env, table, *out) : st;
+}
+
 Status bind_row_checks(Binder *b, ModifyPlan *modify)
 {
     Status st = OK;
@@ -296,7 +307,7 @@ Status bind_row_checks(Binder *b, ModifyPlan *modify)
             if (table->columns[k].id + 1 == table->checks[i].not_null_attnum)
                 check.not_null = bind_c(b, table->columns[k].name);
         }
-        TRY(bind_stored_expr(b, level, CLAUSE_CHECK, table->checks[i].expr_sql, &check.expr));
+        TRY(bind_check(b, level, table, table->checks[i].expr_sql, &check.expr));
         TRY(bind_coerce_bool(b, check.expr, "CHECK", &check.expr));
         array_push(b->scope, &checks, check);
     }

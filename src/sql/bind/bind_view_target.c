@@ -10,6 +10,7 @@
 #include "catalog/external/external.h"
 #include "sql/bind/access.h"
 #include "sql/bind/routine/routine_int.h"
+#include "sql/bind/stream/copied.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/leakproof.h"
 
@@ -315,7 +316,11 @@ Status bind_target_default(Binder *b, const Table *table, const ViewTarget *t, u
             return bind_default(b, &column, out);
         }
     }
-    return bind_default(b, &column, out);
+    bool keeps_calls = b->keeps_calls;
+    b->keeps_calls |= copied_needs_confining(b->env, table);
+    Status st = bind_default(b, &column, out);
+    b->keeps_calls = keeps_calls;
+    return st == OK ? copied_confine(b->ctx, b->env, table, *out) : st;
 }
 
 Status bind_view_column(Binder *b, const ViewTarget *t, Str name, int32_t location, uint32_t *out)

@@ -35,6 +35,7 @@ typedef struct RoutineCall {
     const RowShape *columns; /* of a row result; NULL if scalar or not known */
     const Expr *shape;       /* the same for bind_row_shape */
     const AstNode **written; /* of a procedure, by parameter; NULL: the default */
+    Oid role;                /* that it runs as, unless it is SECURITY DEFINER; 0: the caller */
 } RoutineCall;
 
 /* A call of a support function, over the state as parameter 0 and then the other arguments. */

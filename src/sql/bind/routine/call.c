@@ -8,6 +8,7 @@
 #include "sql/bind/expr/named_args.h"
 #include "sql/bind/routine/routine_int.h"
 #include "sql/bind/row_shape.h"
+#include "sql/bind/stream/copied.h"
 #include "sql/bind/types/bind_collation.h"
 #include "sql/bind/types/bind_domain_of.h"
 #include "sql/plan/denied_call.h"
@@ -47,6 +48,8 @@ RoutineCall *routine_plain_call(const Catalog *catalog, Scope *scope, const Rout
     RoutineCall *call = scope_new(scope, RoutineCall);
 
     call->routine = routine;
+    if (copied_is_edges(catalog, &routine->head.object)) /* its body is the centre's */
+        call->role = routine->head.object.owner;
     call->info = (FuncInfo){.oid = routine->head.object.oid,
                             .name = routine->head.object.name.ptr,
                             .volatility = routine->volatility,

@@ -29,11 +29,12 @@ static bool may_inline(Binder *b, const Expr *call)
     if (routine->body_path_count && collation && collation != OID_COLLATION_DEFAULT)
         return false; /* such a body does not take its arguments' collation */
     return routine->language == LANGUAGE_SQL && routine->volatility != VOLATILE &&
-           !routine->strict && !routine->security_definer && !routine->settings_count &&
-           call->type.oid != OID_VOID && !(called->result.domain && type_is_row(call->type.oid)) &&
-           !env->defines && !env->trace && !env->planner.as_written &&
-           env->planner.fast_paths != FAST_PATHS_OFF && !b->keeps_calls && !b->is_expression &&
-           !b->policies && env->inline_depth < INLINE_DEPTH_MAX;
+           !routine->strict && !routine->security_definer && !called->role &&
+           !routine->settings_count && call->type.oid != OID_VOID &&
+           !(called->result.domain && type_is_row(call->type.oid)) && !env->defines &&
+           !env->trace && !env->planner.as_written && env->planner.fast_paths != FAST_PATHS_OFF &&
+           !b->keeps_calls && !b->is_expression && !b->policies &&
+           env->inline_depth < INLINE_DEPTH_MAX;
 }
 
 /* The body sees what it would in a call: not the views, triggers or variables around it. */

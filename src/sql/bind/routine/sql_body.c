@@ -194,9 +194,9 @@ static Expr *inlinable_body(Inlining *in, const RoutineCall *call)
     const BindEnv *env = in->b->env;
 
     if (routine->language != LANGUAGE_SQL || routine->returns_set || routine->security_definer ||
-        routine->settings_count || type_info(call->result.base.oid)->category == 'P' ||
-        call->result.domain || env->defines || in->b->keeps_calls ||
-        env->inline_depth >= INLINE_DEPTH_MAX)
+        call->role || routine->settings_count ||
+        type_info(call->result.base.oid)->category == 'P' || call->result.domain || env->defines ||
+        in->b->keeps_calls || env->inline_depth >= INLINE_DEPTH_MAX)
         return NULL;
     for (uint32_t i = 0; i < in->call->args_count; i++) {
         if (expr_is_volatile(in->call->args[i]))
