@@ -68,7 +68,7 @@ AMBIGUOUS = [
     ("kg;tags\n2.5;1,2\n", "may be a list", "decimal_separator => '.'", ["2.5", "1,2"]),
     ("part;kg\n2.5;1,2\n", "may be a list", "decimal_separator => ','", ["2.5", "1.2"]),
     *((f"id{d}tags\n1{d}1,2\n", "may be a list", "decimal_separator => '.'", ["1", "1,2"]) for d in "\t|"),
-    ('a\n"x\n', "unterminated", "quote => ''", ['"x']),
+    ('name,city\n"x,y\n', "unterminated", "quote => ''", ['"x', "y"]),
 ]
 
 
