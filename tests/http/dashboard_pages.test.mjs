@@ -11,6 +11,8 @@ const slowStatement = () =>
 async function check(name) {
     await page.waitForResponse("**/v1/sql");
     await miss("Loading…");
+    await page.locator(".chart:empty").first().waitFor({ state: "detached" });
+    if (name === "admin-table") assert.equal(await panel("Rows").getByRole("button", { name: "Edit" }).count(), 50);
     await shot(name);
     const refusals = name === "plain-table" ? ["Not permitted: 42501 permission denied for table sale"] : [];
     assert.deepEqual(await page.getByRole("alert").allInnerTexts(), refusals, name);

@@ -88,7 +88,7 @@ function Rows({ relation }: { relation: Relation }) {
                     </tbody>
                 </table>
             </div>
-            {data?.length === 0 && <p class="empty">No rows.</p>}
+            {!error && !data?.length && <p class="empty">{data ? "No rows." : "Loading…"}</p>}
             {editing && <RowForm relation={relation} row={editing.row} onClose={close} />}
         </section>
     );
