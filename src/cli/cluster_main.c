@@ -8,6 +8,7 @@
 #include "cli/workload/pg_client.h"
 #include "cluster/cluster.h"
 #include "os/clock.h"
+#include "os/host.h"
 #include "os/thread.h"
 #include "shard/backup/cluster_backup.h"
 
@@ -178,9 +179,13 @@ static Status run_online(Ctx *ctx, const ClusterArguments *arguments, const Acti
 {
     Status st = OK;
     Scope *scope = scope_open(NULL, "cluster command");
+    const char *url = arguments->url ? arguments->url : DEFAULT_URL;
     PgClient *client;
 
-    TRY(pg_client_open(ctx, scope, arguments->url ? arguments->url : DEFAULT_URL, &client));
+    /* --wait also covers a node that has just been started, and does not listen yet. */
+    while (clock_mono_ns() < arguments->deadline_ns && pg_client_is_unavailable(url))
+        TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
+    TRY(pg_client_open(ctx, scope, url, &client));
     TRY(pg_client_execute(ctx, client, "SET dbaspot.consistency = eventual"));
     if (action->function)
         TRY(run_action(ctx, scope, client, action, arguments->id ? arguments->id : "0"));
@@ -261,6 +266,8 @@ int cluster_main(int argc, char **argv)
         usage(stderr);
         return 2;
     }
+    if (arguments.wait)
+        arguments.deadline_ns = clock_mono_ns() + strtoll(arguments.wait, NULL, 10) * 1000000000;
     ctx_init(&ctx);
     Status st =
         action->is_offline ? run_recover(&ctx, &arguments) : run_online(&ctx, &arguments, action);

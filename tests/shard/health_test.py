@@ -26,6 +26,18 @@ def await_problems(node, *kinds):
     wait_for(lambda: {row[0] for row in node.problems()} == set(kinds), f"the problems {kinds} at {node}")
 
 
+def test_can_stop_waits_for_a_node_that_is_starting(program):
+    with ShardedCluster(program, size=0) as cluster:
+        node = cluster.new()
+        started = time.monotonic()
+        said = cluster.run("cluster", "can-stop", node.url, "--wait", "1").stderr
+        expect("Connection refused" in said and time.monotonic() - started >= 1, f"it did not wait: {said}")
+        with subprocess.Popen([program, "cluster", "can-stop", node.url, "9", "--wait", "60"], stderr=subprocess.PIPE, text=True) as asking:
+            node.start()
+            said = asking.stderr.read()
+        expect("node 9 does not exist" in said, said)
+
+
 def test_health_covers_every_set(program):
     with ShardedCluster(program, size=0, flags=(*FLAGS, "--cluster-timeout", "5s", "--log-min-duration-statement", "0")) as cluster:
         first, second, third = (cluster.add(http=True) for _ in range(3))

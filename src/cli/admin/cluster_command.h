@@ -10,6 +10,7 @@
 
 typedef struct ClusterArguments {
     const char *action, *url, *id, *dir, *key, *key_file, *from, *backup, *wait, *stale_sets;
+    int64_t deadline_ns; /* the end of --wait, on the monotonic clock */
     bool json, force;
 } ClusterArguments;
 

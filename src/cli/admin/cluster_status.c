@@ -8,7 +8,6 @@
 #include "os/host.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define COLUMNS_MAX 10
 #define POLL_NS     INT64_C(100000000)
@@ -109,8 +108,6 @@ Status cluster_check_stop(Ctx *ctx, Scope *scope, PgClient *client,
                           const ClusterArguments *arguments)
 {
     Status st = OK;
-    int64_t deadline_ns =
-        clock_mono_ns() + strtoll(arguments->wait ? arguments->wait : "0", NULL, 10) * 1000000000;
     const char *sql =
         scope_printf(scope,
                      "SELECT id, stop_risk, json_build_object('id', id, 'can_stop', can_stop, "
@@ -123,7 +120,7 @@ Status cluster_check_stop(Ctx *ctx, Scope *scope, PgClient *client,
             FAIL(ctx, E_UNDEFINED_OBJECT, "node %s does not exist", arguments->id);
         if (pg_client_rows_count(client) == 0)
             FAIL(ctx, E_NOT_IN_PREREQUISITE_STATE, "this server is not part of a cluster");
-        if (pg_client_value(client, 0, 1)[0] == '\0' || clock_mono_ns() >= deadline_ns)
+        if (pg_client_value(client, 0, 1)[0] == '\0' || clock_mono_ns() >= arguments->deadline_ns)
             break;
         TRY(host_sleep_until(ctx, clock_mono_ns() + POLL_NS));
     }

@@ -124,6 +124,13 @@ Status pg_client_open_at(Ctx *ctx, Scope *scope, const char *url, const char *ho
     return adopt(ctx, scope, PQconnectdbParams(keys, values, true), out);
 }
 
+bool pg_client_is_unavailable(const char *url)
+{
+    PGPing answer = PQping(url);
+
+    return answer == PQPING_NO_RESPONSE || answer == PQPING_REJECT;
+}
+
 Status pg_client_execute(Ctx *ctx, PgClient *client, const char *sql)
 {
     return take(ctx, client, PQexec(client->conn, sql));

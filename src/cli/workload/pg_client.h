@@ -21,6 +21,9 @@ Status pg_client_open_database(Ctx *ctx, Scope *scope, const char *url, const ch
 /* The same, to another server with the credentials in `url`. It gives up after a few seconds. */
 Status pg_client_open_at(Ctx *ctx, Scope *scope, const char *url, const char *host,
                          const char *port, PgClient **out);
+/* Whether the server at `url` does not answer, or is still starting. False for a wrong URL or
+   password, which waiting would not cure. */
+bool pg_client_is_unavailable(const char *url);
 /* Runs a text; of several statements the last one's rows are kept. */
 Status pg_client_execute(Ctx *ctx, PgClient *client, const char *sql);
 Status pg_client_prepare(Ctx *ctx, PgClient *client, const char *name, const char *sql);
