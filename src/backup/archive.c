@@ -94,8 +94,10 @@ Status archive_find_history(Ctx *ctx, const Archive *archive, uint64_t id, Times
     }
     if (*out)
         return OK;
-    return error_raise(ctx, E_UNDEFINED_FILE, "\"%s\" has no backup that is old enough",
-                       archive->repository->store->location);
+    error_raise(ctx, E_UNDEFINED_FILE, "\"%s\" has no backup that is old enough",
+                archive->repository->store->location);
+    error_hint(ctx, "\"dbaspot backup list\" shows the times that can be restored.");
+    return E_UNDEFINED_FILE;
 }
 
 Timestamp archive_segment_end(const TimelineHistory *history, const ArchiveSegment *segment)

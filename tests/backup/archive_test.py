@@ -46,6 +46,7 @@ def recover_to_random_points(site):
     expect("drop" in log[-1] and any("load" in line for line in log), log)
     site.run("backup", "prune", site.dest, "--keep", "1")
     site.restore("b", "--at", points[0][0], fails="no backup")
+    site.restore("b", "--at", "2000-01-01", fails='"dbaspot backup list" shows')
     site.restore("b", "--at", "2100-01-01", fails="the archive ends at")
     expect(site.restored(work.QUERY, "--at", log[-2].split()[0]) == work.expected(), "before DROP")
     site.restore("b")
