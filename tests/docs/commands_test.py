@@ -63,7 +63,7 @@ SCENES = {
                       "grep -q 'CREATE ROLE ann' audit.cef"),
     "backup.md": Scene("""dbaspot server --data shop --archive backups; dbaspot backup $DBASPOT_URL --to backups
                           sql 'CREATE TABLE t AS SELECT 1' 'DROP TABLE t'; stop
-                          number=$(dbaspot backup log backups | grep -B1 drop | awk 'NR == 1 { print $1 }')""",
+                          number=$(dbaspot backup log backups | awk '/drop/ { print $1 }')""",
                        {"/backups/shop": "backups", "NUMBER": "$number"}, "dbaspot shell shop2 -c 'TABLE t'"),
     "edge.md": Scene("""dbaspot server --data centre; sql 'CREATE DATABASE shop' '\\c shop' "CREATE USER store3 PASSWORD 'secret'" \\
                         'CREATE TABLE stock (store int PRIMARY KEY) WITH (multi_writer = columns)' \\

@@ -79,7 +79,7 @@ def test_restores_are_consistent(program):
         restore(2, "--at", moment)
         commits = succeed("backup", "log", archive, *key).splitlines()
         truncation = max(at for at, line in enumerate(commits) if "drop" in line)
-        restore(2, "--at", commits[truncation - 1].split()[0])
+        restore(2, "--at", str(int(commits[truncation].split()[0]) - 1))
         cluster.nodes = [restore(3, "--attach")]
         cluster.flags += ("--archive", archive, "--archive-timeout", "200ms")
         cluster.nodes[0].start().ready()
@@ -94,6 +94,26 @@ def test_restores_are_consistent(program):
         succeed("backup", "verify", archive)
         next(archive.glob("set-*/data/*")).unlink()
         expect_equal(cluster.run("backup", "verify", archive).returncode, 1)
+
+
+def test_the_number_before_a_drop_keeps_all_writes_to_shards(program):
+    """`backup log` does not list those writes, so the line before the DROP would lose the last of them."""
+    with ShardedCluster(program, size=0) as cluster:
+        archive, restored = cluster.directory / "archive", cluster.directory / "restored"
+        node = cluster.add("--archive", archive)
+        node.rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 2); CREATE TABLE victim AS SELECT 1")
+        expect_equal(cluster.run("backup", node.url, "--to", archive).returncode, 0)
+        with node.connect() as client:
+            for k in range(50):
+                client.rows(f"INSERT INTO t VALUES ({k})")
+            client.rows("DROP TABLE victim")
+
+        def is_restored():
+            drops = [int(line.split()[0]) for line in cluster.run("backup", "log", archive).stdout.splitlines() if "drop" in line]
+            return drops and cluster.run("restore", "--from", archive, "--data", restored, "--at", str(drops[-1] - 1)).returncode == 0
+
+        wait_for(is_restored, "the archive")
+        expect_equal(cluster.run("shell", restored, "-Atc", "SELECT count(*) FROM t, victim").stdout, "50\n")
 
 
 def test_a_new_cluster_restores_the_sets(program):
