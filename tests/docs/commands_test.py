@@ -75,7 +75,7 @@ SCENES = {
     "http.md": Scene(values={"127.0.0.1:8080": "127.0.0.1:$PORT3", "https://id.example": "http://127.0.0.1:$PORT3"}),
     "migrations.md": Scene("""dbaspot server --data old; sql 'CREATE DATABASE shop' '\\c shop' 'CREATE ROLE app LOGIN' \\
                               'CREATE TABLE t AS SELECT 1' 'ALTER TABLE t OWNER TO app'
-                              dbaspot server --data new; DBASPOT_URL=${DBASPOT_URL/$PORT1/$PORT2} sql 'CREATE DATABASE shop' 'CREATE ROLE app'""",
+                              dbaspot server --data new; DBASPOT_URL=${DBASPOT_URL/$PORT1/$PORT2} sql 'CREATE ROLE app'""",
                            {"old-host": "127.0.0.1:$PORT1", ":5433": ":$PORT2"}),
     "object-storage.md": Scene(values={"s3://data/shop": "bucket", "a:7432": "127.0.0.1:$PORT3", "b:7432": "127.0.0.1:$PORT4"},
                                after="""until [ "$(sql 'SELECT count(*) FROM dbaspot.nodes')" = 2 ]; do sleep 0.1; done"""),
