@@ -49,7 +49,7 @@ done:
 
 void shard_service_retire(ShardService *service)
 {
-    service->retiring = true;
+    replicas_retire(service->replicas);
 }
 
 void shard_service_stop(ShardService *service)

@@ -15,7 +15,8 @@ typedef struct ShardService ShardService;
 ShardService *shard_service_new(const Settings *settings, Cluster *const *home,
                                 const ClusterHost *host);
 Status shard_service_start(Ctx *ctx, ShardService *service);
-/* Begins to hand over the leadership of its sets. */
+/* Begins to hand over the leadership of its sets and of the home group, which then stops the node.
+   With a log archive, that first waits for the sets (backup/last_cut.h), unless it is repeated. */
 void shard_service_retire(ShardService *service);
 /* Before the home group is closed, and after it. */
 void shard_service_stop(ShardService *service);

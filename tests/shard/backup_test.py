@@ -199,6 +199,36 @@ def test_moved_replicas_leave_no_gap_in_the_archive(program):
         expect(result.returncode == 0 and not any("has a gap" in node.text() for node in cluster.nodes), str(result))
 
 
+def test_a_stopped_cluster_has_archived_all_commits(program):
+    """Each round ends with commits that only one group has."""
+    with ShardedCluster(program, size=0, flags=STEADY) as cluster:
+        archive = cluster.directory / "archive"
+        cluster.flags += ("--archive", archive, "--archive-timeout", "1h")
+        nodes = [cluster.add() for _ in range(3)]
+        cluster.settle()
+        nodes[0].rows("CREATE TABLE t (k int PRIMARY KEY) WITH (shards = 3); CREATE TABLE u (k int)")
+        cluster.await_health()
+        expect_equal(cluster.run("backup", nodes[0].url, "--to", archive).returncode, 0)
+        for count, tables, is_at_once in ((1, "tu", True), (2, "ut", False)):
+            for table in tables:
+                nodes[0].rows(f"INSERT INTO {table} VALUES ({count})")
+            if is_at_once:
+                for node in nodes:
+                    node.process.terminate()
+                expect_equal([node.exit_code() for node in nodes], [0, 0, 0])
+            else:
+                cluster.stop()
+            copy = cluster.directory / f"copy{count}"
+            expect_equal(cluster.run("restore", "--from", archive, "--data", copy).returncode, 0)
+            counts = cluster.run("shell", copy, "-Atc", "SELECT (SELECT count(*) FROM t), count(*) FROM u").stdout
+            expect_equal(counts, f"{count}|{count}\n")
+            if is_at_once:
+                for node in nodes:
+                    node.start()
+                cluster.settle()
+                cluster.await_health()
+
+
 def test_a_backup_outlasts_a_change_of_leaders(program):
     with ShardedCluster(program, flags=STEADY) as cluster:
         home = cluster.leader()

@@ -281,7 +281,6 @@ Status server_cluster_open(Ctx *ctx, Server *server)
 void server_cluster_retire(Server *server)
 {
     shard_service_retire(server->cluster->shards);
-    cluster_retire(server->cluster->cluster);
 }
 
 TlsContext *server_cluster_tls(Server *server)

@@ -5,6 +5,7 @@
 #include "shard/set/replicas.h"
 #include "bucket/bucket.h"
 #include "monitor/replication.h"
+#include "shard/backup/last_cut.h"
 #include "shard/health/monitor.h"
 #include "shard/set/replica.h"
 
@@ -23,6 +24,7 @@ struct Replicas {
     bool is_stopping;
     SetTable wanted;
     NodeSet unreachable;
+    LastCut last_cut;
 };
 
 // --- the supervisor -----------------------------------------------------------------------------
@@ -52,6 +54,26 @@ static void supervise(Ctx *ctx, Replicas *self, Replica *replica, NodeId node)
     scope_reset(self->scratch);
 }
 
+static void retire_node(ShardService *service)
+{
+    service->retiring = true;
+    cluster_retire(*service->home);
+}
+
+static void retire_after_last_cut(Replicas *self)
+{
+    mutex_lock(&self->mutex);
+    bool is_over = last_cut_is_over(&self->last_cut, self->service);
+    bool is_reached = self->last_cut.is_reached;
+    mutex_unlock(&self->mutex);
+    if (!is_over || self->service->retiring)
+        return;
+    if (!is_reached)
+        shard_log(self->service, "the log archive may lack the last commits, because not all sets "
+                                 "have answered; keep this data directory");
+    retire_node(self->service);
+}
+
 static void supervisor_main(void *arg)
 {
     Replicas *self = arg;
@@ -65,6 +87,7 @@ static void supervisor_main(void *arg)
         stops = self->is_stopping;
         SetId last = self->wanted.last;
         mutex_unlock(&self->mutex);
+        retire_after_last_cut(self);
         NodeId node = shard_own_id(self->service);
         for (SetId id = 1; node && id < SETS_MAX; id++) {
             if (id <= last || self->all[id].is_on_disk)
@@ -132,6 +155,7 @@ void replicas_direct(Replicas *self, const Directive *directive, StrBuf *out)
             self->all[id].report.is_settled = false;
         condition_signal(&self->directed);
     }
+    last_cut_note(&self->last_cut, self->service, directive, &self->wanted);
     for (SetId id = 1; id <= self->wanted.last; id++) {
         pass_tick_locked(self, &self->all[id], directive->tick_ts);
         if (self->all[id].report.voters.count)
@@ -271,6 +295,15 @@ Status replicas_start(Ctx *ctx, Replicas *self)
     TRY(thread_start(ctx, &self->thread, "shard-replicas", supervisor_main, self));
 done:
     return st;
+}
+
+void replicas_retire(Replicas *self)
+{
+    mutex_lock(&self->mutex);
+    bool waits = last_cut_begin(&self->last_cut, self->service);
+    mutex_unlock(&self->mutex);
+    if (!waits)
+        retire_node(self->service);
 }
 
 void replicas_stop(Replicas *self)

@@ -14,6 +14,8 @@ typedef struct Replicas Replicas;
 Replicas *replicas_new(ShardService *service);
 /* Opens those that the data directory has, without waiting for the home leader. */
 Status replicas_start(Ctx *ctx, Replicas *self);
+/* See shard_service_retire. */
+void replicas_retire(Replicas *self);
 void replicas_stop(Replicas *self);
 void replicas_free(Replicas *self);
 /* Never NULL; it serves only while this node leads the set. Any thread. */
