@@ -97,9 +97,6 @@ INTENDED = {
     "privilege-before-result": Intended(
         "Both errors apply. Privileges are checked while the statement is planned, and in PostgreSQL when it starts.",
         CATALOG, "fails with 42501, even if its result type has changed too"),
-    "view-default": Intended(
-        "Views have no defaults of their own, and NULL is never what was meant.",
-        SQL, "`SET column = DEFAULT` through a view takes the table's default"),
     "typed-row-literal": Intended(
         "The other operand gives it its type, as for any other literal. PostgreSQL has not implemented that.",
         SQL, "A composite value can be compared with a string literal that has no cast"),

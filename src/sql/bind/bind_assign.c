@@ -135,6 +135,18 @@ static Status assign_part(Binder *b, SetList *set, const AstTarget *target, uint
     return st;
 }
 
+/* In a SET list, DEFAULT is that of the named view's column or of its type. Unlike in an INSERT,
+   the defaults of the relations below the view do not apply. */
+static Status view_default(Binder *b, const View *view, Str name, Column column, Expr **out)
+{
+    for (uint32_t i = 0; i < view->columns_count; i++) {
+        if (str_equal(view->columns[i].name, name))
+            column.default_sql = view->columns[i].default_sql;
+    }
+    column.generated = GENERATED_NONE;
+    return bind_default(b, &column, out);
+}
+
 static Status assign(Binder *b, SetList *set, const AstTarget *target, Expr *value)
 {
     Status st = OK;
@@ -152,13 +164,15 @@ static Status assign(Binder *b, SetList *set, const AstTarget *target, Expr *val
     set->updated[at] = true;
     if (part && column->generated != GENERATED_STORED)
         return assign_part(b, set, target, at, value);
-    if (value == NULL) {
-        TRY(bind_target_default(b, set->table, set->view, at, &set->new_row[at]));
+    if (value == NULL && set->view == NULL) {
+        TRY(bind_target_default(b, set->table, NULL, at, &set->new_row[at]));
         goto done;
     }
     if ((column->generated == GENERATED_ALWAYS_IDENTITY && !b->env->is_applied) ||
         column->generated == GENERATED_STORED)
         TRY(updated_to_default_only(b, column));
+    if (value == NULL)
+        TRY(view_default(b, set->view->view, target->name, *column, &value));
     TRY(bind_assign(b, column, value, &set->new_row[at]));
 done:
     return st;

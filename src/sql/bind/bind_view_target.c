@@ -300,6 +300,18 @@ done:
     return st;
 }
 
+/* The default of a column's domain counts as the view's own, so it precedes those below the view.
+ */
+static Str view_column_default(const Binder *b, const ViewTarget *t, uint32_t index)
+{
+    if (t->positions[index] == UINT32_MAX)
+        return STR("");
+    Column column = t->table->columns[t->positions[index]];
+
+    column.default_sql = t->view->columns[index].default_sql;
+    return catalog_column_default(b->env->catalog, &column);
+}
+
 Status bind_target_default(Binder *b, const Table *table, const ViewTarget *t, uint32_t at,
                            Expr **out)
 {
@@ -307,12 +319,14 @@ Status bind_target_default(Binder *b, const Table *table, const ViewTarget *t, u
 
     for (; t; t = t->inner) {
         for (uint32_t i = 0; i < t->view->columns_count; i++) {
-            if (t->positions[i] != at || t->view->columns[i].default_sql.len == 0)
+            Str sql = view_column_default(b, t, i);
+
+            if (t->positions[i] != at || sql.len == 0)
                 continue;
             if (column.generated == GENERATED_STORED ||
                 column.generated == GENERATED_ALWAYS_IDENTITY)
                 return bind_generated_always(b, &column);
-            column.default_sql = t->view->columns[i].default_sql;
+            column.default_sql = sql;
             return bind_default(b, &column, out);
         }
     }

@@ -200,12 +200,6 @@ def meets_retyped_key_first(steps, ours, theirs):
         row[2] in "pux" and row[3] == "t" and retyped & set(re.findall(r"\w+", row[5])) for row in theirs.catalog["constraints"])
 
 
-def omits_through_views(steps):
-    """Whether the step inserts through a view of a view, which may hide a column whose domain has a default."""
-    view, script = re.search(r"(?:INSERT|MERGE) INTO (v\d+)", str(steps[-1])), "\n".join(map(str, steps))
-    return view and re.search(rf"VIEW {view[1]}\b.* FROM v\d", script) and re.search(r"DOMAIN dom\d+ .*DEFAULT", script)
-
-
 def rebuilds_deferred_key(ours, theirs):
     """Whether we could not build the index of a deferrable constraint."""
     index = re.fullmatch(r'could not create (?:unique index|exclusion constraint) "(\w+)"', ours.outcome.message)
@@ -275,8 +269,6 @@ def is_excused(steps, ours, theirs):
         return intended("unchanged-foreign-key")
     if re.fullmatch(r"function (\w+\.)?pure\d+\(.*\) does not exist", message) and re.search(r"ALTER \w+ TYPE", str(step)):
         return not ours.outcome.error and intended("written-casts")  # their argument always has a cast
-    if omits_through_views(steps) and not (ours.outcome.error or "").startswith("XX"):
-        return intended("view-default")
     if merge_moves_rows(step, ours, theirs):
         return intended("merge-moves-as-update")
     if has_rival_actions(steps, theirs) and not (ours.outcome.error or "").startswith("XX"):

@@ -11,11 +11,6 @@ from expressions import quote
 from step import Effect, Step
 
 
-def has_other_default(relation, column):
-    """Through a view, PostgreSQL prefers a domain's default to that of the table's column."""
-    return relation.kind == "v" and column.type.startswith("dom") and intended("view-default")
-
-
 class Writes(Changes):
     def any_write(self):
         return self.weighted({self.insert: 22, self.upsert: 9, self.insert_query: 4, self.copy: 7, self.update: 22,
@@ -44,8 +39,7 @@ class Writes(Changes):
     def filled(self, relation):
         """The columns that an insertion gives values to."""
         columns = [column for column in self.writable(relation)
-                   if self.chance(15 if column.counts else 97 if column.not_null else 80)
-                   or has_other_default(relation, column)]
+                   if self.chance(15 if column.counts else 97 if column.not_null else 80)]
         return columns or relation.columns[:1]
 
     def input(self, relation, column):
@@ -60,8 +54,7 @@ class Writes(Changes):
         return "abcde" if self.family(column.type) == "text" and self.chance(5) else self.input(relation, column)
 
     def row(self, relation, columns):
-        values = ("DEFAULT" if self.chance(6) and not has_other_default(relation, column)
-                  else quote(self.input(relation, column)) for column in columns)
+        values = ("DEFAULT" if self.chance(6) else quote(self.input(relation, column)) for column in columns)
         return f"({', '.join(values)})"
 
     def insert(self, relation=None, conflict=""):
@@ -110,7 +103,7 @@ class Writes(Changes):
 
     def assignments(self, relation, sources):
         def value(column):
-            if self.chance(8) and not column.counts and not (relation.kind == "v" and intended("view-default")):
+            if self.chance(8) and not column.counts:
                 return "DEFAULT"
             return quote(self.input(relation, column)) if self.chance(50) else self.expression(column.type, sources)
         return [f"{column.name} = {value(column)}"
