@@ -105,6 +105,9 @@ def test_a_new_cluster_restores_the_sets(program):
         def restores(node, *flags):
             return cluster.run("restore", "--from", archive, "--data", node.data, *key, *flags).returncode == 0
 
+        def prune(*flags):
+            return cluster.run("backup", "prune", archive, "--keep", "1", *flags)
+
         def mark_time(node):
             """The number of a new commit."""
             node.rows("CREATE TABLE IF NOT EXISTS ticks (); INSERT INTO ticks DEFAULT VALUES")
@@ -129,6 +132,8 @@ def test_a_new_cluster_restores_the_sets(program):
         first = cluster.new(member=False)
         wait_for(lambda: restores(first, "--at", moment, "--keep-shards", "--nodes", "2"), "the sets' archives")
         cluster.stop()
+        expect("still needs" in prune().stderr, "pruned under a restore")
+        expect_equal(prune("--force", "--dry-run").returncode, 0)
         single = cluster.new(member=False)
         result = cluster.run("restore", "--from", archive, "--data", single.data, *key, "--at", moment)
         expect(result.returncode == 1 and '"held" has used sharded tables, and cannot be restored' in result.stderr, result.stderr)
@@ -141,11 +146,13 @@ def test_a_new_cluster_restores_the_sets(program):
         first.start().ready()
         wait_for(lambda: any("waits for 2 data nodes" in message for _, message in first.problems()), "the report")
         expect(not list(first.data.glob("sets/*")), "a set was restored too early")
+        expect("still needs" in prune().stderr, "pruned before the sets were restored")
         second = cluster.add()
         cluster.await_shards("count(DISTINCT leader) = 2")
         cluster.await_health()
         state = f"{STATE} UNION ALL SELECT sum(changes), 0, 0, 0 FROM bank WHERE u < 0"
         expect_equal(cluster.rows(state), [["100", "0", "0", "1"], ["100", "0", "0", "0"]])
+        wait_for(lambda: prune("--dry-run").returncode == 0, "the release of the backup")
         second.rows("COMMIT PREPARED 'held'")
         expect("holds its original" in cluster.run("backup", second.url, "--to", archive).stderr, "a detached cluster was backed up")
         expect_equal(len(list(archive.glob("timelines/*"))), 1)
@@ -157,7 +164,9 @@ def test_a_new_cluster_restores_the_sets(program):
         wait_for(lambda: moments.append(mark_time(cluster.leader())) or restores(merged, "--at", moments[len(moments) // 2]),
                  "the new sets' first backups, and their logs")
         expect_equal(merged.launch(*key).ready().rows(state), [["100", "0", "0", "1"], ["200", "0", "0", "0"]])
+        expect(restores(cluster.new(member=False), "--at", moments[len(moments) // 2], "--keep-shards"), "no restore to abandon")
         expect_equal(cluster.run("backup", "verify", archive).returncode, 0)
+        expect_equal([prune(*flags).returncode for flags in ((), ("--force",), ())], [1, 0, 0])
 
 
 def test_moved_replicas_leave_no_gap_in_the_archive(program):

@@ -4,6 +4,7 @@
 // standard error. One thread, apart from the workers of a transfer.
 #include "backup/commit_time.h"
 #include "backup/parts.h"
+#include "backup/reservation.h"
 #include "cli/backup/command.h"
 #include "cli/cli.h"
 #include "os/kms/kms.h"
@@ -21,7 +22,7 @@ static const char usage[] =
     "       dbaspot backup log DEST [--encryption-key URIS] [--encryption-key-file FILE]\n"
     "       dbaspot backup verify DEST [--max-rate RATE] [--progress | --quiet]\n"
     "                      [--encryption-key URIS] [--encryption-key-file FILE]\n"
-    "       dbaspot backup prune DEST --keep N [--dry-run]\n\n"
+    "       dbaspot backup prune DEST --keep N [--dry-run] [--force]\n\n"
     "Takes a consistent backup of a running server, copying only what DEST lacks. The role in\n"
     "URL needs REPLICATION. DEST is a directory or s3://bucket/prefix; S3 is configured by\n"
     "AWS_REGION, AWS_ENDPOINT_URL, and AWS_ACCESS_KEY_ID with AWS_SECRET_ACCESS_KEY,\n"
@@ -30,6 +31,7 @@ static const char usage[] =
     "  log              Show each archived commit, to choose one for restore --at.\n"
     "  verify           Read everything, and name each missing or damaged piece.\n"
     "  prune            Remove all but the newest N backups, and the log before them.\n"
+    "  --force          Prune even if a restore with --keep-shards has not finished.\n"
     "  --full           Copy everything again, instead of reusing sound chunks.\n"
     "  --allow-partial  Exit with 0 even if shards without a quorum had to be left out.\n"
     "  --region REGION  Where DEST is, if tenants are pinned to regions; \"any\" ignores the "
@@ -196,14 +198,21 @@ done:
 
 static Status prune(Ctx *ctx, BackupCommand *command)
 {
+    Status st = OK;
+    Repository *repository = command->repository;
     BackupCounts removed;
-    Status st =
-        backup_prune(ctx, command->repository, (uint32_t)command->keep, command->dry_run, &removed);
+    uint64_t database_id;
 
-    if (st == OK)
-        printf("%s %u backups, %u chunks, %u log segments\n",
-               command->dry_run ? "would remove" : "removed", removed.backups, removed.chunks,
-               removed.segments);
+    TRY(repository_identify(ctx, repository, &database_id));
+    if (!command->is_forced)
+        TRY(reservation_check(ctx, repository));
+    else if (!command->dry_run)
+        TRY(reservation_remove_all(ctx, repository));
+    TRY(backup_prune(ctx, repository, (uint32_t)command->keep, command->dry_run, &removed));
+    printf("%s %u backups, %u chunks, %u log segments\n",
+           command->dry_run ? "would remove" : "removed", removed.backups, removed.chunks,
+           removed.segments);
+done:
     return st;
 }
 
@@ -221,7 +230,7 @@ int backup_main(int argc, char **argv)
         {"verify",
          {usage, "--from ", "--max-rate --progress --quiet --encryption-key --encryption-key-file ",
           verify}},
-        {"prune", {usage, "--from --keep ", "--dry-run ", prune}},
+        {"prune", {usage, "--from --keep ", "--dry-run --force ", prune}},
     };
 
     for (size_t i = 0; argc > 1 && i < ARRAY_COUNT(subcommands); i++) {

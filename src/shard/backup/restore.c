@@ -4,6 +4,7 @@
 // that the sets can be restored (spread.h). See cluster_backup.h.
 #include "backup/commit_time.h"
 #include "backup/parts.h"
+#include "backup/reservation.h"
 #include "shard/backup/merge.h"
 #include "shard/backup/spread.h"
 
@@ -130,6 +131,57 @@ done:
     return st;
 }
 
+static Status check_reach(Ctx *ctx, const Restoration *self, const SetTable *table,
+                          Repository **parts)
+{
+    Status st = OK;
+
+    for (SetId id = 1; id < SETS_MAX; id++) {
+        if (parts[id])
+            TRY(backup_check_reach(ctx, parts[id], time_of(self, &table->sets[id])));
+    }
+done:
+    return st;
+}
+
+/* A location that can only be read must still be restorable. */
+static Status reserve(Ctx *ctx, const Restoration *self, uint64_t timeline)
+{
+    if (reservation_add(ctx, self->repository->store->location, timeline) == OK)
+        return OK;
+    warn(self, scope_printf(self->repository->scope,
+                            "the backup cannot be reserved, so a prune can remove what the sets "
+                            "need: %s",
+                            ctx->error.message));
+    error_clear(ctx);
+    return ctx_check_cancel(ctx);
+}
+
+/* The sets' archives are checked after the reservation, since a prune can precede it. */
+static Status reserve_sets(Ctx *ctx, const Restoration *self, Node *node, const SetTable *table,
+                           Repository **parts)
+{
+    Status st = OK;
+    TimelineHistory history;
+
+    TRY(timeline_read(ctx, self->repository->scope, node->storage, &history));
+    TRY(reserve(ctx, self, timeline_current(&history)->id));
+    st = check_reach(ctx, self, table, parts);
+    if (st != OK) {
+        TimelineHistory own = history;
+        Ctx cleanup;
+
+        own.timelines += own.count - 1;
+        own.count = 1;
+        ctx_init(&cleanup);
+        if (reservation_remove(&cleanup, self->repository->store->location, &own) != OK)
+            warn(self, cleanup.error.message);
+        ctx_free(&cleanup);
+    }
+done:
+    return st;
+}
+
 static Status keep_shards(Ctx *ctx, Restoration *self, Node *node)
 {
     Status st = OK;
@@ -140,12 +192,10 @@ static Status keep_shards(Ctx *ctx, Restoration *self, Node *node)
     TRY(rows_read_sets(ctx, node->storage, table));
     TRY(rows_find_used_sets(ctx, node->storage, NULL, is_used, NULL));
     TRY(open_parts(ctx, self, table, is_used, parts));
-    for (SetId id = 1; id < SETS_MAX; id++) {
-        if (parts[id])
-            TRY(backup_check_reach(ctx, parts[id], time_of(self, &table->sets[id])));
-    }
     TRY(spread_mark_sets(ctx, node, self->repository->store->location, self->ts,
                          self->shards->nodes));
+    if (table->last) /* then marking them has begun the directory's own timeline */
+        TRY(reserve_sets(ctx, self, node, table, parts));
 done:
     return st;
 }

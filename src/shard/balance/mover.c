@@ -4,6 +4,7 @@
 // queue: after a crash, the difference between the two is the work that is left. Low slots move
 // first in all relations, so colocated tables are apart for one shard at most, unless one is
 // blocked.
+#include "backup/reservation.h"
 #include "catalog/table_shards.h"
 #include "shard/balance/blocks.h"
 #include "shard/balance/life_cycle.h"
@@ -189,6 +190,27 @@ done:
     return st;
 }
 
+/* Lets the backup that this cluster was restored from be pruned again. False while a set still
+   needs it. After a failure, the next leader tries again. */
+static bool release_backup(Ctx *ctx, Scope *scope, Coordinator *self)
+{
+    const SetTable *table = coordinator_table(self, scope);
+    TimelineHistory history;
+
+    if (!table->backup[0])
+        return true;
+    for (SetId id = 1; id <= table->last; id++) {
+        if (set_may_have_rows(&table->sets[id]) && set_awaits_restore(&table->sets[id]))
+            return false;
+    }
+    if (timeline_read(ctx, scope, self->node->storage, &history) != OK ||
+        reservation_remove(ctx, table->backup, &history) != OK)
+        shard_log(self->service, "could not release the restored backup for pruning: %s",
+                  ctx->error.message);
+    error_clear(ctx);
+    return true;
+}
+
 void mover_main(void *coordinator)
 {
     Coordinator *self = coordinator;
@@ -196,6 +218,7 @@ void mover_main(void *coordinator)
     LifeCycle life_cycle = {.coordinator = self};
     PlacedMeter meter = {0};
     uint64_t idle_rounds = 0;
+    bool is_backup_released = false;
     Ctx ctx;
 
     ctx_init(&ctx);
@@ -209,6 +232,8 @@ void mover_main(void *coordinator)
             shard_home_view(self->service).role != CLUSTER_LEADING)
             continue;
         self->may_need_moves = false;
+        if (!is_backup_released)
+            is_backup_released = release_backup(&ctx, scope, self);
         life_cycle_step(&life_cycle, scope);
         Status st = move_next(&ctx, scope, self, &meter);
         scope_reset(scope);
