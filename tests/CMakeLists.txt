@@ -146,7 +146,7 @@ if(TARGET dbaspot)
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cluster/operations/${part}" PROPERTIES LABELS "soak;search")
   endforeach()
-  foreach(test cut_link faults membership network operations own_node routing suite)
+  foreach(test cut_link faults membership network operations own_node routing seed suite)
     add_test(NAME "cluster/${test}" COMMAND tests/cluster/${test}_test.py $<TARGET_FILE:dbaspot>
       WORKING_DIRECTORY "${CMAKE_SOURCE_DIR}")
     set_tests_properties("cluster/${test}" PROPERTIES LABELS isolation TIMEOUT 600)

@@ -119,7 +119,11 @@ static void give_up(Conn *conn)
     ctx_init(&ctx);
     if (!conn->session) {
         error_raise(&ctx, E_CANNOT_CONNECT_NOW, "the database system is starting up");
-        error_detail(&ctx, "This node is joining its cluster or reopening its database.");
+        /* packaging/container/dbaspot-container founds a cluster on the second of these texts. */
+        if (cluster_own_id(route_host(conn)->cluster))
+            error_detail(&ctx, "This node is joining its cluster or reopening its database.");
+        else
+            error_detail(&ctx, "This node is not a member of a cluster yet.");
     } else if (patience_ns(conn) < route_host(conn)->timeout_ns) {
         error_raise(&ctx, E_QUERY_CANCELED, "canceling statement due to statement timeout");
         error_detail(&ctx, "It was waiting for a leader with a quorum.");
