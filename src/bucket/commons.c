@@ -5,7 +5,6 @@
 #include "bucket/bucket_int.h"
 
 #include "bucket/share.h"
-#include "os/crypto.h"
 
 static void free_usage(void *usage)
 {
@@ -43,10 +42,9 @@ bool bucket_commons_know_root(const BucketCommons *commons)
     return commons->has_secret && commons->branch_group;
 }
 
-bool bucket_commons_admit(const BucketCommons *commons, uint32_t group, const uint8_t *secret)
+const uint8_t *bucket_commons_secret(const BucketCommons *commons, uint32_t group)
 {
-    return commons->has_secret && group == commons->branch_group &&
-           crypto_equal(secret, commons->secret, sizeof commons->secret);
+    return commons->has_secret && group == commons->branch_group ? commons->secret : NULL;
 }
 
 static Status check_settings(Ctx *ctx, const Settings *settings)

@@ -50,14 +50,37 @@ bool gateway_send(int fd, Str bytes)
     return true;
 }
 
+static bool ask_for_challenge(int fd, const Greeting *greeting, Challenge *out)
+{
+    StrBuf packet = {0};
+    char answer = 0;
+
+    greeting_encode_request(&packet, greeting);
+    if (gateway_send(fd, strbuf_str(&packet)))
+        (void)socket_receive(fd, &answer, 1, ANSWER_MS);
+    strbuf_free(&packet);
+    if (answer != GREETING_CHALLENGE)
+        return false;
+    for (size_t length = 0; length < sizeof out->bytes;) {
+        int64_t got =
+            socket_receive(fd, (char *)out->bytes + length, sizeof out->bytes - length, ANSWER_MS);
+
+        if (got <= 0)
+            return false;
+        length += (size_t)got;
+    }
+    return true;
+}
+
 int targets_greet(const Greeting *greeting, const char *address)
 {
     int fd = *address ? dial_connect(address, CONNECT_MS) : -1;
     StrBuf packet = {0};
+    Challenge challenge;
     char answer = 0;
 
-    greeting_encode(&packet, greeting);
-    if (fd >= 0 && gateway_send(fd, strbuf_str(&packet)))
+    if (fd >= 0 && ask_for_challenge(fd, greeting, &challenge) &&
+        greeting_encode(&packet, greeting, &challenge) && gateway_send(fd, strbuf_str(&packet)))
         (void)socket_receive(fd, &answer, 1, ANSWER_MS);
     strbuf_free(&packet);
     if (answer == GREETING_ACCEPTED)

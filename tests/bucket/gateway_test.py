@@ -11,7 +11,9 @@ import os
 import random
 import re
 import signal
+import socket
 import ssl
+import struct
 import subprocess
 import time
 
@@ -256,6 +258,54 @@ def test_a_crashed_server_needs_no_client_to_upload_and_sleep(site):
     gateway.stop()
     equal(gateway.text().count('woke branch "main"'), 2)
     equal(value(site.open("a"), "table t"), "1")
+
+
+def receive(connection, count):
+    return connection.recv(count, socket.MSG_WAITALL)
+
+
+def receive_packet(connection):
+    length = receive(connection, 4)
+    return length + receive(connection, int.from_bytes(length, "big") - 4)
+
+
+@case
+def test_a_greeting_holds_for_one_connection(site):
+    """The server advertises a relay, which sees what the network would."""
+    with socket.create_server(("127.0.0.1", 0)) as relay, contextlib.ExitStack() as stack:
+        relay.settimeout(30)
+        server = site.open("a", "--behind-gateway", "--advertise", f"127.0.0.1:{relay.getsockname()[1]}")
+        gateway = Gateway(site, "g", "--launcher", "/bin/true")
+
+        def connect(port):
+            return stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=30))
+
+        def ask(request):
+            connection = connect(server.port)
+            connection.sendall(request)
+            return connection, receive(connection, 33)
+
+        def answer(connection, greeting):
+            connection.sendall(greeting)
+            return receive(connection, 1)
+
+        def relay_greeting():
+            connect(gateway.port).sendall(struct.pack("!ii", 23, 3 << 16) + b"user\0postgres\0\0")
+            near = stack.enter_context(relay.accept()[0])
+            request = receive_packet(near)
+            equal(len(request), 12)  # a length, a code and the branch's group
+            far, challenge = ask(request)
+            near.sendall(challenge)
+            greeting = receive_packet(near)
+            near.sendall(b"G")
+            return far, request, greeting
+
+        far, request, greeting = relay_greeting()
+        equal(answer(ask(request)[0], greeting), b"E")
+        equal(answer(connect(server.port), greeting), b"E")
+        equal(answer(far, greeting), b"G")
+        far, _, greeting = relay_greeting()
+        equal(answer(far, greeting[:-2] + bytes([greeting[-2] ^ 1]) + greeting[-1:]), b"E")
 
 
 @case

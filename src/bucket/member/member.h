@@ -22,8 +22,8 @@ Status bucket_commons_open(Ctx *ctx, const Settings *settings, const char *dir,
 void bucket_commons_close(BucketCommons *commons);
 BucketCommons *bucket_commons(const Bucket *bucket);
 bool bucket_commons_know_root(const BucketCommons *commons);
-/* True for the group of its branch and the root's secret, by which servers know gateways. */
-bool bucket_commons_admit(const BucketCommons *commons, uint32_t group, const uint8_t *secret);
+/* The root's secret, by which servers know gateways. NULL unless `group` is its branch's. */
+const uint8_t *bucket_commons_secret(const BucketCommons *commons, uint32_t group);
 /* E_CONFIG_FILE unless the node is set up for the branch that its leader names. NULL allowed. */
 Status member_check_branch(Ctx *ctx, const BucketCommons *commons, Str branch);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A gateway proves itself by the secret in the object store's root, so it needs no configuration of
-// its own. It is trusted for the client's address and account; TLS and authentication end here.
-// See behind.h.
+// A gateway proves that it knows the secret in the object store's root, so it needs no
+// configuration of its own. It is trusted for the client's address and account; TLS and
+// authentication end here. See behind.h.
 #include "server/gateway/behind.h"
 
 #include "bucket/member/member.h"
@@ -35,11 +35,45 @@ static bool is_ready(const Cluster *cluster)
     return cluster_has_caught_up(cluster) && bucket_commons_know_root(cluster_store(cluster));
 }
 
-static bool admits(const Server *server, const Greeting *greeting)
+/* NULL unless this connection may be a gateway's for that group. The challenge is derived from the
+   connection's random cancel key, its id and its age, so it need not be stored. */
+static const uint8_t *find_secret(const Conn *conn, uint32_t group, Challenge *challenge)
 {
-    return bucket_commons_admit(server->cluster ? cluster_store(server->cluster->cluster)
-                                                : bucket_commons(server->node->bucket),
-                                greeting->group, greeting->secret);
+    const Server *server = conn->loop->server;
+    const int64_t identity[] = {conn->secret, conn->pid, conn->opened_ns};
+
+    if (!settings_bool(server->settings, SETTING_BEHIND_GATEWAY) || conn->tls ||
+        conn->far_client.sin6_family)
+        return NULL;
+    const uint8_t *secret =
+        bucket_commons_secret(server->cluster ? cluster_store(server->cluster->cluster)
+                                              : bucket_commons(server->node->bucket),
+                              group);
+    Str connection = str_make((const char *)identity, sizeof identity);
+    return secret && greeting_make_challenge(secret, connection, challenge) ? secret : NULL;
+}
+
+/* False if the packet is no request for a challenge, or is refused. */
+static bool answer_request(Conn *conn, Str payload)
+{
+    Challenge challenge;
+    uint32_t group;
+
+    if (!greeting_decode_request(payload, &group) || !find_secret(conn, group, &challenge))
+        return false;
+    strbuf_append_char(&conn->out, GREETING_CHALLENGE);
+    strbuf_append(&conn->out, challenge.bytes, sizeof challenge.bytes);
+    return true;
+}
+
+static bool admits(const Conn *conn, Str payload, Greeting *out)
+{
+    Challenge challenge;
+
+    if (!greeting_decode(payload, out))
+        return false;
+    const uint8_t *secret = find_secret(conn, out->group, &challenge);
+    return secret && greeting_is_proved(payload, secret, &challenge);
 }
 
 static void answer_load(Conn *conn)
@@ -78,9 +112,9 @@ void behind_accept_greeting(Conn *conn, Str payload)
         conn->wants_close = true;
         return;
     }
-    if (!settings_bool(server->settings, SETTING_BEHIND_GATEWAY) || conn->tls ||
-        conn->far_client.sin6_family || !greeting_decode(payload, &greeting) ||
-        !admits(server, &greeting) ||
+    if (answer_request(conn, payload))
+        return;
+    if (!admits(conn, payload, &greeting) ||
         (*greeting.host &&
          uv_ip4_addr(greeting.host, greeting.port, (struct sockaddr_in *)&address) != 0 &&
          uv_ip6_addr(greeting.host, greeting.port, &address) != 0)) {

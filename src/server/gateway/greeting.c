@@ -6,27 +6,87 @@
 
 #include "server/wire.h"
 
-/* Above the port, in the same word. Servers of 0.2.0 ignore it. */
+/* Above the port, in the same word. */
 #define OWN_ACCOUNT_BIT (1u << 16)
+#define PROOF_BYTES     SHA256_BYTES
 
-void greeting_encode(StrBuf *out, const Greeting *greeting)
+/* The purpose keeps a challenge, which anybody can ask for, from serving as a proof. */
+static bool sign(const uint8_t *secret, char purpose, Str first, Str second, uint8_t *out)
 {
-    Str host = str_from(greeting->host);
+    Str key = str_make((const char *)secret, ROOT_SECRET_BYTES);
+    StrBuf text = {0};
+    Ctx ctx;
 
-    wire_put_int32(out, (int32_t)(5 * sizeof(uint32_t) + sizeof greeting->secret + host.len));
+    ctx_init(&ctx);
+    strbuf_append_char(&text, purpose);
+    strbuf_append_str(&text, first);
+    strbuf_append_str(&text, second);
+    Status st = crypto_hmac_sha256(&ctx, key, strbuf_str(&text), out);
+    strbuf_free(&text);
+    ctx_free(&ctx);
+    return st == OK;
+}
+
+static bool prove(const uint8_t *secret, const Challenge *challenge, Str fields, uint8_t *out)
+{
+    return sign(secret, 'P', str_make((const char *)challenge->bytes, sizeof challenge->bytes),
+                fields, out);
+}
+
+bool greeting_make_challenge(const uint8_t *secret, Str connection, Challenge *out)
+{
+    return sign(secret, 'C', connection, STR(""), out->bytes);
+}
+
+void greeting_encode_request(StrBuf *out, const Greeting *greeting)
+{
+    wire_put_int32(out, (int32_t)(3 * sizeof(uint32_t)));
     wire_put_int32(out, REQUEST_GATEWAY);
-    strbuf_append(out, greeting->secret, sizeof greeting->secret);
     bytes_put_u32(out, greeting->group);
-    bytes_put_str(out, host);
-    bytes_put_u32(out, greeting->port | (greeting->is_own_account ? OWN_ACCOUNT_BIT : 0));
+}
+
+bool greeting_encode(StrBuf *out, const Greeting *greeting, const Challenge *challenge)
+{
+    uint8_t proof[PROOF_BYTES] = {0};
+    StrBuf fields = {0};
+
+    bytes_put_u32(&fields, greeting->group);
+    bytes_put_str(&fields, str_from(greeting->host));
+    bytes_put_u32(&fields, greeting->port | (greeting->is_own_account ? OWN_ACCOUNT_BIT : 0));
+    bool is_proved = prove(greeting->secret, challenge, strbuf_str(&fields), proof);
+
+    wire_put_int32(out, (int32_t)(2 * sizeof(uint32_t) + sizeof proof + fields.len));
+    wire_put_int32(out, REQUEST_GATEWAY);
+    strbuf_append(out, proof, sizeof proof);
+    strbuf_append_str(out, strbuf_str(&fields));
+    strbuf_free(&fields);
+    return is_proved;
+}
+
+bool greeting_decode_request(Str payload, uint32_t *group)
+{
+    ByteReader reader = {.rest = payload};
+
+    *group = bytes_take_u32(&reader);
+    return !reader.bad && reader.rest.len == 0;
+}
+
+bool greeting_is_proved(Str payload, const uint8_t *secret, const Challenge *challenge)
+{
+    uint8_t proof[PROOF_BYTES];
+
+    ASSERT(payload.len > sizeof proof);
+    Str fields = str_make(payload.ptr + sizeof proof, payload.len - sizeof proof);
+    return prove(secret, challenge, fields, proof) &&
+           crypto_equal(proof, payload.ptr, sizeof proof);
 }
 
 bool greeting_decode(Str payload, Greeting *out)
 {
     ByteReader reader = {.rest = payload};
-    Str secret = bytes_take(&reader, sizeof out->secret);
 
-    memcpy(out->secret, secret.ptr, secret.len);
+    *out = (Greeting){0};
+    (void)bytes_take(&reader, PROOF_BYTES);
     out->group = bytes_take_u32(&reader);
     bytes_take_text(&reader, out->host, sizeof out->host);
     uint32_t word = bytes_take_u32(&reader);
