@@ -118,6 +118,9 @@ def test_sharded_tables_keep_origins(program):
         settle(a, b)
         expect_equal([a.contents(), b.contents()], ["a b old y"] * 2)
         expect_equal(a.rows("SELECT count(*) > 0 FROM dbaspot.shards WHERE table_name = 't'"), [["t"]])
+        for node in cluster.nodes:  # together, so that none waits to hand its sets over
+            node.process.terminate()
+        expect_equal([node.exit_code() for node in cluster.nodes], [0] * 3)
 
 
 def test_the_option_of_pgoutput(program):
