@@ -112,6 +112,22 @@ def test_partitions_privileges_and_bad_input(program):
         same(suggested(client, "SELECT * FROM v WHERE a = $1"), [])
 
 
+def test_no_key_calls_a_less_privileged_roles_function(program):
+    """An index runs its functions as the table's owner, and as each role that writes a row."""
+    body = "RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END'"
+    with Server(program) as server, Client(server) as client:
+        client.rows(f"""CREATE ROLE keeper; CREATE ROLE guest; CREATE TABLE t AS SELECT g AS a FROM generate_series(1, 5000) g;
+            ANALYZE t; ALTER TABLE t OWNER TO keeper; CREATE FUNCTION of_superuser(int) {body};
+            CREATE FUNCTION of_keeper(int) {body}; ALTER FUNCTION of_keeper OWNER TO keeper;
+            CREATE FUNCTION of_guest(int) {body}; ALTER FUNCTION of_guest OWNER TO guest;
+            CREATE OPERATOR ### (FUNCTION = of_guest, RIGHTARG = int); CREATE DOMAIN checked int CHECK (of_guest(VALUE) > 0)""")
+        for key in ("of_superuser(a)", "of_keeper(a)"):
+            same(suggested(client, f"SELECT * FROM t WHERE {key} = 5"), [f"t (({key}))"])
+        for clause in ("WHERE of_guest(a) = 5", "WHERE of_keeper(of_guest(a)) + 1 = 5", "WHERE (### a) = 5", "WHERE a::checked = 5",
+                       "ORDER BY of_guest(a) LIMIT 1"):
+            same((clause, suggested(client, f"SELECT * FROM t {clause}")), (clause, []))
+
+
 def test_it_can_be_cancelled(program):
     columns = [f"c{n}" for n in range(30)]
     conditions = " AND ".join(f"{name} = $1" for name in columns)

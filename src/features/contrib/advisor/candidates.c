@@ -9,6 +9,7 @@
 #include "catalog/acl.h"
 #include "catalog/partition/partition.h"
 #include "func/quote.h"
+#include "sql/plan/routine_call.h"
 #include "sql/plan/seen_plans.h"
 
 #define USES_MAX          64u /* for the whole statement, since each costs up to two plans */
@@ -70,6 +71,21 @@ static Expr *name_column(void *arg, Expr *expr)
     return expr_column(key->walk->scope, expr->column.id, expr->type, origin->name);
 }
 
+/* An index runs its functions as the table's owner and as each writer. A role that lacks the
+   owner's privileges would gain them through its function, if somebody followed the advice. */
+static bool check_routine_owner(void *arg, Expr *expr)
+{
+    KeyText *key = arg;
+    bool is_call = expr->kind == EXPR_FUNC || expr->kind == EXPR_NULLIF || expr->kind == EXPR_ANY;
+
+    if (is_call && expr->func.info && expr->func.info->is_routine) {
+        Oid author = ((const RoutineCall *)expr->func.info)->routine->head.object.owner;
+
+        key->is_unsuitable |= !acl_has_role(key->walk->catalog, author, key->table->object.owner);
+    }
+    return true;
+}
+
 /* Appends the expression as a key and returns its table; NULL unless it is of exactly one. */
 static const Table *append_key(const Walk *walk, Expr *expr, StrBuf *out)
 {
@@ -78,6 +94,8 @@ static const Table *append_key(const Walk *walk, Expr *expr, StrBuf *out)
     if (expr->kind == EXPR_CAST && !expr->cast.explicit_cast)
         expr = expr->args[0];
     const Expr *named = expr_rewrite(walk->scope, expr_without_text_cast(expr), name_column, &key);
+    if (key.table)
+        expr_walk(expr, check_routine_owner, &key);
     if (key.is_unsuitable || key.table == NULL)
         return NULL;
     bool needs_parentheses =
