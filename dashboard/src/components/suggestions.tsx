@@ -38,7 +38,7 @@ export function SuggestedIndexes({ query, database }: { query: string; database:
         >
             <small>
                 The planner's estimates for average values. Each row assumes the indexes above it. Indexes slow down
-                writes.
+                writes. Names are looked up in your search_path, so check that the statement means the same tables.
             </small>
         </Table>
     );
