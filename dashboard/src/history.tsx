@@ -32,7 +32,7 @@ export function useHistory(seconds: number) {
         if (copy.time.at(-1)! > (known.get(copy.node)?.time.at(-1) ?? 0)) known.set(copy.node, copy);
     }
     for (const history of current) known.set(history.node, history);
-    return { current, all: [...known.values()].sort((a, b) => a.node - b.node), error };
+    return { current, all: [...known.values()].sort((a, b) => a.node - b.node), error, isLoading: !data };
 }
 
 interface Props {
@@ -43,6 +43,7 @@ interface Props {
     seconds: number;
     /** Why the history could not be read. */
     error?: Error;
+    isLoading: boolean;
 }
 
 /** Null breaks a line. Undefined continues it over one sample that a busy node has missed. */
@@ -52,8 +53,8 @@ function valueAt(history: History, metric: string, time: number, step: number) {
     return history.time.includes(time - step) && history.time.includes(time + step) ? undefined : null;
 }
 
-export function HistoryChart({ title, metric, format, nodes, seconds, error }: Props) {
-    const absence = error ? "The samples could not be read." : "No samples yet.";
+export function HistoryChart({ title, metric, format, nodes, seconds, error, isLoading }: Props) {
+    const absence = error ? "The samples could not be read." : isLoading ? "Loading…" : "No samples yet.";
     const times = [...new Set(nodes.flatMap(({ time }) => time))].sort((a, b) => a - b);
     const shown = times.filter((time) => time > times.at(-1)! - seconds);
     const step = Math.min(...shown.slice(1).map((time, at) => time - shown[at]!));

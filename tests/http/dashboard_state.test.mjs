@@ -47,6 +47,8 @@ await scenario("the overview names a failing archive and a lost primary", undefi
     await see("Critical", status());
     await see("cannot archive", panel("Problems"));
     await shot("failing archive");
+    await open("Backups");
+    await see("cannot archive", panel("Archive problems on all nodes"));
     await visit(standby);
     await primary.kill();
     await see("Degraded", status());
@@ -75,6 +77,15 @@ await scenario("backups and crashes are remembered", undefined, async () => {
     await shot("backups");
     await open("Overview");
     await see("the latest backup did not succeed", panel("Problems"));
+});
+
+await scenario("charts do not deny samples that are still loading", server, async () => {
+    const isForMetrics = (route) => route.request().postData().includes("dbaspot_metrics");
+    await page.route("**/v1/sql", (route) => (isForMetrics(route) ? undefined : route.continue()));
+    await signIn("postgres");
+    await see("Loading…", panel("Latency, p99"));
+    await open("Metrics");
+    await see("Loading…", panel("Free disk"));
 });
 
 await scenario("branches are in UTC, and a reset warns of a running server", undefined, async () => {

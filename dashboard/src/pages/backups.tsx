@@ -7,6 +7,7 @@ import { Table } from "../components/table";
 import { bytes, count, duration } from "../format";
 import { nodeName } from "../history";
 import { useRows } from "../session";
+import { ProblemTable } from "./overview";
 
 interface Backup extends Row {
     node: number | null;
@@ -48,6 +49,11 @@ export function Backups() {
             >
                 <small>“dbaspot backup list” shows which backups a destination still holds.</small>
             </Table>
+            {/* dbaspot.archive describes one node's log, while every node archives the sets that it leads. */}
+            <ProblemTable
+                title="Archive problems on all nodes"
+                where={sql`kind IN ('archive_failing', 'archive_differs', 'backup_missing')`}
+            />
             <Table
                 title="Log archive"
                 rows={archive}

@@ -25,14 +25,14 @@ const CHARTS = [
 ] as const;
 
 function Charts({ seconds, node }: { seconds: number; node?: number }) {
-    const { all, error } = useHistory(seconds);
+    const { all, error, isLoading } = useHistory(seconds);
     const nodes = all.filter((history) => history.node === (node ?? history.node));
     return (
         <>
             <Problem error={error} />
             <div class="charts">
                 {CHARTS.map(([title, metric, format]) => (
-                    <HistoryChart {...{ title, metric, format, seconds, error }} nodes={nodes} />
+                    <HistoryChart {...{ title, metric, format, seconds, error, isLoading }} nodes={nodes} />
                 ))}
             </div>
         </>

@@ -137,9 +137,9 @@ export function Overview() {
             FROM dbaspot.sets ORDER BY id`,
         { consistency: "eventual" },
     );
-    const { current, all, error } = useHistory(SECONDS);
+    const { current, all, error, isLoading } = useHistory(SECONDS);
     const lacking = useLacking("pg_monitor");
-    const chart = { nodes: all, seconds: SECONDS, error };
+    const chart = { nodes: all, seconds: SECONDS, error, isLoading };
 
     function combined(metric: string, combine = (a: number, b: number) => a + b) {
         const values = current.flatMap((history) => latest(history, metric) ?? []);
