@@ -100,6 +100,22 @@ await scenario("an edit changes one row of an inheritance tree", server, async (
     assert.equal(stored(), "second first twin twin");
 });
 
+await scenario("a rounded key does not lead to another row", server, async () => {
+    sql(`CREATE TABLE ratio (k float8 PRIMARY KEY, a text, b text); ALTER DATABASE postgres SET extra_float_digits = 0;
+        INSERT INTO ratio VALUES (0.3, 'old', 'exact'), (0.1::float8 + 0.2, 'old', 'near'), (1::float8 / 3, 'old', 'third')`);
+    await openTable("ratio");
+    await edit("third");
+    await field("a").fill("new");
+    await click("Save");
+    await see("Updated 1 row.");
+    await edit("near");
+    await field("a").fill("new");
+    await click("Save");
+    await see("another row with that key");
+    assert.equal(sql("SELECT string_agg(a, ' ' ORDER BY k) FROM ratio"), "old old new");
+    sql("ALTER DATABASE postgres RESET extra_float_digits");
+});
+
 await scenario("a form keeps what it was given", server, async () => {
     sql(`CREATE TABLE note (id int PRIMARY KEY, body text, flag bool, code char(4), host inet) ${facts.tableOptions};
         INSERT INTO note VALUES (1, E'one\\r\\ntwo\\nthree\\r\\n', true, 'ab', '10.0.0.1')`);

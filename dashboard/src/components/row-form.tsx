@@ -61,21 +61,26 @@ function Field({ column, type, disabled, entry, onChange }: FieldProps) {
     );
 }
 
-/**
- * The condition for the row, if the `checked` columns are still as they were shown. A child table does not inherit the
- * primary key, so there the key may be ambiguous, and then the condition holds for no row.
- */
-function conditionFor({ schema, table, columns, keys, hasChildren }: Relation, row: StoredRow, checked: number[]) {
-    const all = (conditions: Statement[]) => conditions.reduce((left, right) => sql`${left} AND ${right}`);
+/** A low extra_float_digits rounds these when it prints them. */
+const isFloat = (type: string) => /^(real|double precision)(\[\])?$/.test(type);
+
+/** Whether two rows can show the same key. A child table does not inherit the primary key. */
+const mayBeAmbiguous = ({ columns, types, keys, hasChildren }: Relation) =>
+    hasChildren || !!keys?.some((key) => isFloat(types[columns.indexOf(key)]!));
+
+/** The condition for the row, if the `checked` columns are still as they were shown. It holds for one row or none. */
+function conditionFor(relation: Relation, row: StoredRow, checked: number[]) {
+    const { schema, table, columns, types, keys, hasChildren } = relation;
+    const isEqual = (at: number) => sql`${sql.identifier(columns[at]!)} = ${row.cells[at]}`;
+    const isAsShown = (at: number) =>
+        sql`format('%L', ${sql.identifier(columns[at]!)}) = quote_nullable(${row.cells[at]}::text)`;
     const same = [
-        ...keys!.map((key) => sql`${sql.identifier(key)} = ${row.cells[columns.indexOf(key)]}`),
-        ...checked.map(
-            (at) => sql`format('%L', ${sql.identifier(columns[at]!)}) = quote_nullable(${row.cells[at]}::text)`,
-        ),
-    ];
-    if (!hasChildren) return all(same);
-    const stored = all([sql`tableoid = ${row.table}`, ...same]);
-    return sql`${stored} AND (SELECT count(*) FROM ${sql.identifier(schema, table)} WHERE ${stored}) = 1`;
+        ...(hasChildren ? [sql`tableoid = ${row.table}`] : []),
+        ...keys!.map((key) => columns.indexOf(key)).map((at) => (isFloat(types[at]!) ? isAsShown(at) : isEqual(at))),
+        ...checked.map(isAsShown),
+    ].reduce((left, right) => sql`${left} AND ${right}`);
+    if (!mayBeAmbiguous(relation)) return same;
+    return sql`${same} AND (SELECT count(*) FROM ${sql.identifier(schema, table)} WHERE ${same}) = 1`;
 }
 
 interface Props {
@@ -87,7 +92,7 @@ interface Props {
 }
 
 export function RowForm({ relation, row, onClose }: Props) {
-    const { schema, table, columns, types, generated, hasChildren } = relation;
+    const { schema, table, columns, types, generated } = relation;
     const { client, database } = useSession();
     const action = useAction();
     const dialog = useRef<HTMLDialogElement>(null);
@@ -103,7 +108,7 @@ export function RowForm({ relation, row, onClose }: Props) {
     const value = (at: number) => (entries[at]?.isNull ? null : entries[at]?.text);
     const positions = columns.map((_, at) => at);
     const changed = positions.filter((at) => value(at) !== row?.cells[at]);
-    const ambiguity = hasChildren ? "its table has another row with that key, " : "";
+    const ambiguity = mayBeAmbiguous(relation) ? "its table has another row with that key, " : "";
     const refusal = row
         ? `Nothing was saved: the row has changed meanwhile, ${ambiguity}or a policy or trigger protects it.`
         : "No row was inserted: a trigger or rule has skipped or redirected it.";
