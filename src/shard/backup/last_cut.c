@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Directives tell how far each group's log reaches. See last_cut.h.
+// Directives tell how far each group's log reaches. The newest of those timestamps becomes the cut,
+// and the wait ends when the oldest has passed it. set/replicas.c calls it, under its mutex.
+// See last_cut.h.
 #include "shard/backup/last_cut.h"
 
 #include "os/clock.h"
