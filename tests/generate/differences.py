@@ -158,6 +158,9 @@ INTENDED = {
     "one-version-per-key": Intended(
         "Rows are stored by key, so a transaction's own row hides the deleted one that its snapshot still has.",
         TXN, "A transaction sees one version of each key"),
+    "upsert-after-delete": Intended(
+        "An upsert waits for one lock, and cannot tell whether its holder deleted the row before the wait began or during it.",
+        TXN, "An upsert also inserts if the row is deleted while it waits for the row's lock"),
     "alter-with-cursor": Intended(
         "The cursor keeps the definition with which it was opened.",
         SQL, "An open cursor of the same session does not block `ALTER TABLE`"),

@@ -173,6 +173,12 @@ class Comparison:
                    and re.search(rf"WHERE (\w\.)?id = {key}\b|SELECT {key} AS n", text)
                    for other, table, key in self.refilled)
 
+    def _upserts_after_delete(self, step, name, own, other):
+        """Whether only PostgreSQL fails an upsert that has waited for the commit of a connection that may have deleted its row."""
+        upsert = re.search(r"INSERT INTO (\w+) .*ON CONFLICT .*DO UPDATE", self.last[name])
+        return (upsert and step.text == "COMMIT" and name in self.keeps_snapshot and (step.name, upsert[1]) in self.freed_keys
+                and step.name in self.blockers and kind_of(own) == "result" and kind_of(other) == "ERROR 40001")
+
     def _wants_claimed_code(self, step):
         """Whether the statement writes a `code` that another connection's waiting ON CONFLICT names as its arbiter."""
         wanted = re.search(r"parent VALUES \(\d, (\d)|SET code = (\d)", step.text)
@@ -272,6 +278,8 @@ class Comparison:
             return intended("moved-row-unlocked")
         if differing <= self.copies_late and not any("ERROR XX" in ours[name] for name in differing):
             return intended("copy-after-locks")
+        if all(self._upserts_after_delete(step, name, ours[name], theirs[name]) for name in differing):
+            return intended("upsert-after-delete")
         if differing & self.reuses_key & self.keeps_snapshot:
             return intended("one-version-per-key")
         if own == "ERROR 40001" and other == WAITS:
